@@ -172,6 +172,7 @@ nav:
           - internals/formats/security_directory.md
           - internals/formats/system_records.md
           - internals/formats/start_records.md
+          - internals/formats/origin_records.md
           - internals/formats/job_reports.md
           - internals/formats/clock_records.md
           - internals/formats/cloned_files.md

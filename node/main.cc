@@ -78,7 +78,7 @@ absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& opti
   if (options.minio_root && (!store.joined() || !options.join.peers.empty())) {
     return ProvisionRootKey(store.client(), wanted, store.NodeKey(), options.store.disks);
   }
-  if (!store.joined()) return ProvisionKey(store.client(), wanted, first);
+  if (!store.joined()) return ProvisionKey(store.client(), wanted, first, store.NodeKey());
   if (options.join.peers.empty() || wanted.id.empty() || wanted.secret.empty()) {
     ProvisionedKey none;
     if (!wanted.secret.empty()) {
@@ -87,8 +87,11 @@ absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& opti
     }
     return none;
   }
-  absl::StatusOr<ProvisionedKey> key = ProvisionKey(store.client(), wanted);
-  return key.ok() ? key : ProvisionKey(store.client(), wanted);  // a peer was faster
+  const auto provision = [&] {
+    return ProvisionKey(store.client(), wanted, /*first=*/false, store.NodeKey());
+  };
+  absl::StatusOr<ProvisionedKey> key = provision();
+  return key.ok() ? key : provision();  // a peer was faster
 }
 
 std::unique_ptr<StartWatchdog> WatchStart(const DiskProbe& probe, const StoreOptions& options) {
@@ -124,7 +127,7 @@ absl::Status ApplyProvisionFile(Store& store, const s3::EndpointOptions& s3, Opt
   // The file may name targets of MinIO's stored configuration, which the conversion has just added.
   if (options.converted) RETURN_IF_ERROR(DeclareIntegrations(store, options));
   ASSIGN_OR_RETURN(const apply::Report report,
-                   apply::Provision(*options.provision, store.client(), s3));
+                   apply::Provision(*options.provision, store.client(), s3, store.NodeKey()));
   options.notes.push_back(absl::StrCat(options.provision_file, ": ", apply::Summary(report)));
   options.notes.insert(options.notes.end(), report.warnings.begin(), report.warnings.end());
   return absl::OkStatus();
@@ -171,7 +174,8 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   // Buckets and a supplied key exist before the first health check passes. A secret is generated
   // only when nothing can fail before it is printed.
   CrashIfTested("provisioning");
-  RETURN_IF_ERROR(run([&] { return ProvisionBuckets(store.client(), options.buckets); }));
+  RETURN_IF_ERROR(
+      run([&] { return ProvisionBuckets(store.client(), options.buckets, store.NodeKey()); }));
   RETURN_IF_ERROR(run([&] { return CreateDirectoryBuckets(store.client(), options); }));
   const bool secret_supplied = !options.first_key.secret.empty();
   bool first = conversion.awaits_first_key();
@@ -197,6 +201,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, DrainSe
   RETURN_IF_ERROR(run([&] {
     return s3::ApplyOpenIdSettings(options.openid, store.NodeKey(), store.client(), openid_retry);
   }));
+  admin::standby::AskWhetherReplaced(store.client());
   starting.reset();
   of_node.node_id = store.node_id();
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,

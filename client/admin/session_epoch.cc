@@ -22,11 +22,36 @@ absl::StatusOr<std::string> ReadSessionEpoch(Client& client) {
   return epoch != json.end() && epoch->is_string() ? epoch->get<std::string>() : record->text;
 }
 
-absl::Status EndAllSessions(Client& client) {
+absl::StatusOr<bool> IsUnconfirmedCopy(Client& client, Cancellation* cancel) {
+  const absl::StatusOr<Records::Record> record = Records(client).Read(kRestoreRecordKey, cancel);
+  if (absl::IsNotFound(record.status())) return false;
+  RETURN_IF_ERROR(record.status());
+  const auto json = nlohmann::json::parse(record->text, nullptr, /*allow_exceptions=*/false);
+  return !json.is_object() || json.contains(kUnconfirmedField);
+}
+
+absl::StatusOr<bool> ConfirmCopy(Client& client) {
   const Records records(client);
-  RETURN_IF_ERROR(
-      records.Store(kRestoreRecordKey, RestoreRecordText(RealClock().WallNow()), std::nullopt)
-          .status());
+  bool was_unconfirmed = false;
+  RETURN_IF_ERROR(RepeatOnConflict([&]() -> absl::Status {
+    const absl::StatusOr<Records::Record> record = records.Read(kRestoreRecordKey);
+    if (!record.ok()) return absl::IsNotFound(record.status()) ? absl::OkStatus() : record.status();
+    auto json = nlohmann::json::parse(record->text, nullptr, /*allow_exceptions=*/false);
+    if (!json.is_object()) return absl::DataLossError("the record of the last restore is damaged");
+    was_unconfirmed = json.erase(kUnconfirmedField) != 0;
+    return was_unconfirmed
+               ? records.Store(kRestoreRecordKey, json.dump(), record->generation).status()
+               : absl::OkStatus();
+  }));
+  return was_unconfirmed;
+}
+
+absl::Status EndAllSessions(Client& client, bool is_copy) {
+  const Records records(client);
+  const absl::StatusOr<bool> unconfirmed = is_copy ? true : IsUnconfirmedCopy(client);
+  if (!IsUnreadableRecord(unconfirmed.status())) RETURN_IF_ERROR(unconfirmed.status());
+  const std::string text = RestoreRecordText(RealClock().WallNow(), unconfirmed.value_or(true));
+  RETURN_IF_ERROR(records.Store(kRestoreRecordKey, text, std::nullopt).status());
   ListOptions logins;
   logins.prefix = absl::StrCat(kAccessKeysPrefix, kConsoleLoginKeyPrefix);
   absl::Status failure;

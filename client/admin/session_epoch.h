@@ -15,7 +15,13 @@ namespace ballast::client {
 absl::StatusOr<std::string> ReadSessionEpoch(Client& client);
 
 // Ends all temporary credentials and logins to the console, within a second. Repeatable.
-absl::Status EndAllSessions(Client& client);
+// With `is_copy`, the store also becomes an unconfirmed copy (gateway/s3/model/unconfirmed_copy.h).
+absl::Status EndAllSessions(Client& client, bool is_copy = false);
+
+// Failure: that of Records.
+absl::StatusOr<bool> IsUnconfirmedCopy(Client& client, Cancellation* cancel = nullptr);
+// Returns whether it was one.
+absl::StatusOr<bool> ConfirmCopy(Client& client);
 
 // Fails while the cluster may have endpoints that ignore the epoch, and so keep their sessions.
 absl::Status CheckSessionsCanEnd(Client& client);

@@ -24,7 +24,8 @@ if(BALLAST_GRPC)
     SOURCES methods/effective_rights.cc methods/explain_access.cc methods/identities.cc methods/identity_plan.cc
             methods/identity_transfer.cc methods/keys.cc methods/named_policies.cc methods/openid.cc
             methods/user_groups.cc methods/last_administrator.cc
-    DEPS admin_messages admin_methods client s3_endpoint)
+    ALONE methods/supplied_identities.cc
+    DEPS admin_messages admin_methods client s3_endpoint s3_transfer_logic)
 
   ballast_library(admin_integrations
     SOURCES integrations/config_change.cc integrations/forms.cc integrations/listing.cc integrations/methods.cc

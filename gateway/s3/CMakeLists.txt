@@ -67,6 +67,7 @@ if(BALLAST_GRPC)
             api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/expiry_delay.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
             stop_checks.cc api/kept_ids.cc api/ldap_login.cc
     ALONE
+            model/origins.cc model/replaced_store.cc model/unconfirmed_copy.cc
             api/notifications.cc model/webhooks.cc
             api/replication.cc model/destinations.cc model/replication_store.cc model/sealed_records.cc
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc

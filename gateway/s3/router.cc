@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "client/master/writer_scope.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
@@ -30,6 +31,7 @@
 #include "gateway/s3/http/socket_budget.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/replaced_store.h"
 #include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/views.h"
 #include "gateway/s3/notify/read_events.h"
@@ -70,17 +72,34 @@ absl::Status DiscardBody(const Operation& operation, const Request& request, con
   return absl::OkStatus();
 }
 
+bool IsOfReplication(const Call& call) {
+  return !call.received.Get(kReplicationHeader).empty() &&
+         IsAllowedByIdentity(call, "s3:ReplicateObject", {call.bucket, call.name.key});
+}
+
 // For the write fence. The records that a read or an object's write changes are only bookkeeping.
 v1::Writer WriterOf(const Operation& operation, const Call& call) {
   if (operation.method == "GET" || operation.method == "HEAD") return v1::WRITER_UNSPECIFIED;
-  if (!call.received.Get(kReplicationHeader).empty() &&
-      IsAllowedByIdentity(call, "s3:ReplicateObject", {call.bucket, call.name.key})) {
-    return v1::WRITER_STORE;
+  return IsOfReplication(call) ? v1::WRITER_STORE : WriterOfOperation(operation, call.principal);
+}
+
+// The write fence refuses the writes. The store itself and its peer still read, for the return.
+absl::Status CheckReadIsCurrent(const Operation& operation, const Call& call) {
+  const bool of_store =
+      call.caller.access_key_id.empty() && call.principal.account == iam::kStoreAccount;
+  if (of_store || IsOfReplication(call)) return absl::OkStatus();
+  if (operation.variant == Operation::Variant::kCopy) {
+    const absl::string_view source = absl::StripPrefix(call.received.Get("x-amz-copy-source"), "/");
+    return CheckNotReplaced(call.client, source.substr(0, source.find('/')));
   }
-  return WriterOfOperation(operation, call.principal);
+  const bool reads_objects = operation.resource == Resource::kObject
+                                 ? call.action.reads()
+                                 : absl::StartsWith(operation.action, "s3:ListBucket");
+  return reads_objects ? CheckNotReplaced(call.client, call.bucket.name) : absl::OkStatus();
 }
 
 absl::Status RunHandler(const Operation& operation, Call& call) {
+  RETURN_IF_ERROR(CheckReadIsCurrent(operation, call));
   const client::WriterScope writer(WriterOf(operation, call));
   if (client::WriterScope::Current() == v1::WRITER_STORE && operation.method != "POST" &&
       operation.name != "AbortMultipartUpload" && !call.received.Get(kReplicationHeader).empty()) {

@@ -107,6 +107,7 @@ absl::StatusOr<int> Run(EndpointFlags& flags, const console::ConsoleFlags& conso
   // The endpoint cannot start before an expired certificate is renewed. Only a first one needs the port.
   if (!credentials.empty()) start_trust("s3gateway");
   ApplyStoredConfiguration(*client, flags, options);
+  admin::standby::AskWhetherReplaced(*client);
   ASSIGN_OR_RETURN(const std::unique_ptr<Endpoint> endpoint, Endpoint::Start(options, *client));
   if (credentials.empty() && trust != nullptr)
     start_trust("s3gateway " + flags.Url(endpoint->port()));

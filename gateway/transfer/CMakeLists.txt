@@ -11,6 +11,7 @@ if(BALLAST_GRPC)
     SOURCES bucket_settings.cc http_client.cc key_lister.cc remote_store.cc report.cc store.cc tags_and_locks.cc
             kms_probe.cc object_acls.cc setting_requests.cc verified_upload.cc version_attributes.cc version_copy.cc
             resumption.cc
+    ALONE followed_settings.cc
     DEPS s3_transfer_logic client s3_curl s3_event_rules)
   ballast_library(s3_local_store SOURCES local_store.cc DEPS s3_endpoint s3_transfer)
 endif()

@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/master/cache_age.h"
 #include "common/base/status_macros.h"
-#include "gateway/s3/api/parameters.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/minio_event_rules.h"
@@ -18,6 +17,7 @@
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/policy/grants.h"
 #include "gateway/s3/policy/policy.h"
+#include "gateway/transfer/followed_settings.h"
 #include "gateway/transfer/object_acls.h"
 #include "gateway/transfer/setting_documents.h"
 #include "gateway/transfer/setting_requests.h"
@@ -26,28 +26,6 @@ namespace ballast::s3::importer {
 namespace {
 
 using setting::Import;
-
-// The statements that close a bucket until it has the source's policy. Being part of the policy, they outlast an
-// interruption, and disappear in the same write that sets it.
-constexpr char kNewBucketBarrier[] = "BallastImportOfNewBucket";
-constexpr char kImportBarrier[] = "BallastImport";
-constexpr char kImportedDenies[] = "BallastImportedDeny";
-
-std::string WithoutBarriers(const std::string& policy) {
-  return WithoutStatement(
-      WithoutStatement(WithoutStatement(policy, kImportedDenies), kNewBucketBarrier),
-      kImportBarrier);
-}
-
-absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
-  const std::string scope(param::kPolicyScope.name);
-  if (!absl::StrContains(policy, "\"Deny\"")) return Headers();
-  ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
-  if (binds_users) return Headers();
-  job.report.AddNote(job.bucket, "policy",
-                     "as in the source, it applies to anonymous requests only");
-  return Headers{{scope, "anonymous"}};
-}
 
 // Whether the destination's block is as an interrupted CopyPolicyOlderThanBlock leaves it.
 bool IsLiftedBlock(const BucketJob& job, const setting::Row& row) {
@@ -76,23 +54,32 @@ absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
   ASSIGN_OR_RETURN(const std::string stored, ReadSetting(job, job.destination, row.subresource));
   std::string found = TranslateSetting(row.subresource, stored).text;
   if (row.text() == &Bucket::encryption) RETURN_IF_ERROR(FitEncryption(job, wanted.text, found));
-  if (IsSameSetting(wanted.text, found)) return absl::OkStatus();
-  if (is_policy) {
-    found = WithoutBarriers(found);
-    if (IsSameSetting(wanted.text, found)) return WriteSetting(job, row.subresource, found);
+  const bool has_barriers = is_policy && found != WithoutBarriers(found);
+  if (has_barriers) found = WithoutBarriers(found);
+  if (IsSameSetting(wanted.text, found)) {
+    if (has_barriers) RETURN_IF_ERROR(WriteSetting(job, row.subresource, found));
+    NoteImportedSetting(job, row.subresource, found);
+    return absl::OkStatus();
   }
-  if (wanted.text.empty()) {
+  const bool follows = IsImportedSetting(job, row.subresource, found);
+  const bool protects =
+      row.import.how != Import::kAfterObjects || row.text() == &Bucket::object_lock;
+  if (wanted.text.empty() && !(follows && (is_risky || !protects))) {
     return is_risky ? absl::FailedPreconditionError(
                           "the source has none; the destination's stays, and applies to "
                           "imported objects")
                     : absl::OkStatus();
   }
-  if (!is_risky) objection = "";
-  if (is_policy && !restrictions.ok() && iam::LoadPolicy(wanted.text, job.bucket)->is_public) {
+  if (!is_risky || wanted.text.empty()) objection = "";
+  if (is_policy && !wanted.text.empty() && !restrictions.ok() &&
+      iam::LoadPolicy(wanted.text, job.bucket)->is_public) {
     if (absl::IsUnavailable(restrictions)) return restrictions;
     objection = "it is public, and a setting that may restrict it was not copied";
   }
-  if (!found.empty() && !IsLiftedBlock(job, row)) objection = "the destination has a different one";
+  if (!found.empty() && !follows && !IsLiftedBlock(job, row))
+    objection = "the destination has a different one";
+  if (is_risky && found.empty() && !follows && !job.origins->digests.empty())
+    objection = "it was removed here";
   if (!objection.empty() && !job.options.force_settings) {
     return absl::FailedPreconditionError(
         absl::StrCat(objection, "; --force-settings copies it anyway"));
@@ -102,6 +89,7 @@ absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
     ASSIGN_OR_RETURN(headers, PolicyHeaders(job, wanted.text));
   }
   RETURN_IF_ERROR(WriteSetting(job, row.subresource, wanted.text, std::move(headers)));
+  NoteImportedSetting(job, row.subresource, wanted.text);
   ++job.report.counts.settings;
   return absl::OkStatus();
 }
@@ -250,7 +238,7 @@ absl::Status PrepareNewBucket(BucketJob& job, const std::string& acl) {
 absl::Status CloseExistingBucket(const BucketJob& job, const std::string& own, bool has_acls) {
   ASSIGN_OR_RETURN(const std::optional<std::string> policy, ReadSourcePolicy(job));
   if (policy.has_value() && IsSameSetting(*policy, own)) return absl::OkStatus();
-  const bool is_replaced = job.options.force_settings && !policy.value_or("").empty();
+  const bool is_replaced = job.replaces_policy && !policy.value_or("").empty();
   if (!own.empty() && !is_replaced) return absl::OkStatus();
   const bool exposes = (has_acls && (!policy.has_value() || MayDeny(*policy) || MayDeny(own))) ||
                        (!own.empty() && iam::LoadPolicy(own, job.bucket)->is_public);
@@ -274,8 +262,7 @@ absl::Status PrepareExistingBucket(const BucketJob& job, const std::optional<std
   if (!own.ok()) {
     if (has_acls || absl::IsUnavailable(own.status())) return own.status();
   } else if (WithoutBarriers(*own) == *own) {
-    if (has_acls || job.options.force_settings)
-      RETURN_IF_ERROR(CloseExistingBucket(job, *own, has_acls));
+    if (has_acls || job.replaces_policy) RETURN_IF_ERROR(CloseExistingBucket(job, *own, has_acls));
   } else if (WithoutStatement(*own, kNewBucketBarrier) != *own && kept == "private") {
     // PrepareNewBucket may have been interrupted.
     ASSIGN_OR_RETURN(const bool is_empty, IsBucketEmpty(job.destination, job.Request()));
@@ -315,12 +302,12 @@ absl::Status CopyDenies(const BucketJob& job) {
   if (!binds_users) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::string stored, ReadSetting(job, job.destination, "policy"));
   const std::string own = WithoutBarriers(stored);
-  if (!own.empty() && (!job.options.force_settings || IsSameSetting(*policy, own)))
+  if (!own.empty() && (!job.replaces_policy || IsSameSetting(*policy, own)))
     return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto accounts, ImportersAccounts(job));
   if (stored == WithBarrier("", job.bucket, kNewBucketBarrier, accounts)) return absl::OkStatus();
   ASSIGN_OR_RETURN(const bool is_empty, IsBucketEmpty(job.destination, job.Request()));
-  if (!is_empty && stored.empty() && !job.options.force_settings) {
+  if (!is_empty && stored.empty() && !job.replaces_policy) {
     return absl::FailedPreconditionError(
         "users could read objects that the source's policy denies; give the destination a policy, "
         "or pass --force-settings");
@@ -378,12 +365,7 @@ absl::Status PrepareBucket(BucketJob& job) {
     acl.reset();
   }
   const bool existed = job.destination_exists;
-  if (existed && job.options.force_settings) {
-    const absl::StatusOr<bool> revoked = RevokeBucketGrants(job);
-    if (absl::IsUnavailable(revoked.status())) return revoked.status();
-    NoteSettingError(job, "ACL", revoked.status());
-    if (revoked.value_or(false)) client::CacheAge::AwaitExpiry();
-  }
+  RETURN_IF_ERROR(WithdrawRevokedSettings(job));
   RETURN_IF_ERROR(existed ? PrepareExistingBucket(job, acl)
                           : PrepareNewBucket(job, acl.value_or("private")));
   if (const absl::Status denies = CopyDenies(job); !absl::IsPermissionDenied(denies)) {
@@ -406,7 +388,7 @@ absl::Status PrepareBucket(BucketJob& job) {
     NoteSettingError(job, row.import_name, status);
     if (is_restriction && job.report.counts.settings != changes) client::CacheAge::AwaitExpiry();
   }
-  return absl::OkStatus();
+  return SaveOrigins(job);
 }
 
 absl::Status SetVersioning(BucketJob& job, Versioning state) {
@@ -453,6 +435,7 @@ void CopyRemainingSettings(const BucketJob& job, absl::string_view objection) {
       NoteIfSet(job, row.subresource, row.import_name, row.import.reason);
     }
   }
+  NoteSettingError(job, "the record of the import", SaveOrigins(job));
   NoteIfSet(job, "logging", "access logging", "Ballast does not have this feature");
   const std::string policy = ReadSetting(job, job.destination, "policy").value_or("");
   if (!job.options.dry_run &&

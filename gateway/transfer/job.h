@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -41,6 +42,13 @@ struct AclContext {
   std::function<absl::Status(const std::string& user)> assign = nullptr;
 };
 
+// What earlier imports from the same source have set in a bucket (followed_settings.h).
+struct SettingOrigins {
+  std::map<std::string, std::string> digests = {};
+  // Makes new digests durable. Null: the destination keeps none.
+  std::function<absl::Status(const std::map<std::string, std::string>&)> store = nullptr;
+};
+
 // The import of one bucket. Changes only between passes over its keys.
 struct BucketJob {
   const ImportOptions& options;
@@ -75,6 +83,10 @@ struct BucketJob {
       before_key = nullptr;
   bool may_have_null_versions = true;  // in the source
   std::shared_ptr<KmsProbe> kms = std::make_shared<KmsProbe>();
+
+  std::shared_ptr<SettingOrigins> origins = std::make_shared<SettingOrigins>();
+  // The source's takes the place of the destination's: by force_settings, or because that was imported.
+  bool replaces_policy = options.force_settings;
 
   StoreRequest Request(const std::string& key = "") const {
     StoreRequest request;

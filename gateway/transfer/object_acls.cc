@@ -198,10 +198,18 @@ absl::Status CopyOwnerAndGrants(const BucketJob& job, const StoreReply& acl) {
   return put(GrantHeaders(job, acl.body, "ACL"));
 }
 
-absl::StatusOr<bool> RevokeBucketGrants(const BucketJob& job) {
-  ASSIGN_OR_RETURN(const BucketAclPair acls, ReadBucketAcls(job));
+absl::StatusOr<bool> RevokeBucketGrants(const BucketJob& job, bool with_owner) {
+  ASSIGN_OR_RETURN(BucketAclPair acls, ReadBucketAcls(job));
+  const bool reassigns = with_owner && acls.shares_users && acls.copy.owner != acls.source.owner &&
+                         acls.copy.owner != iam::kStoreAccount;
+  if (reassigns && !job.options.dry_run) {
+    const bool is_known = job.acls.users.contains(acls.source.owner);
+    RETURN_IF_ERROR(job.acls.assign(is_known ? acls.source.owner : iam::kStoreAccount));
+    ASSIGN_OR_RETURN(acls, ReadBucketAcls(job));
+  }
+  if (reassigns) ++job.report.counts.settings;
   const ListedAcl kept = WithoutRevoked(acls.copy, acls.source);
-  if (!acls.has_source || kept.grants == acls.copy.grants) return false;
+  if (!acls.has_source || kept.grants == acls.copy.grants) return reassigns;
   RETURN_IF_ERROR(WriteListedAcl(job, job.Request(), kept));
   ++job.report.counts.settings;
   return true;

@@ -15,8 +15,9 @@ bool NamesKnownUsers(const BucketJob& job, const StoreReply& acl);
 // Gives a new, empty bucket that owner and those grants. Requires: NamesKnownUsers.
 absl::Status CopyOwnerAndGrants(const BucketJob& job, const StoreReply& acl);
 
-// Removes the bucket's grants that the source's does not have. Returns whether there were any.
-absl::StatusOr<bool> RevokeBucketGrants(const BucketJob& job);
+// Removes the bucket's grants that the source's does not have. `with_owner`: also takes the bucket from a user
+// who does not own the source's. Returns whether it has changed anything.
+absl::StatusOr<bool> RevokeBucketGrants(const BucketJob& job, bool with_owner);
 
 // Lists how the bucket's owner and grants differ from the source's. With force_settings and `has_policy` (the source's
 // policy is in force), it copies the owner and users' grants instead. It never adds a public grant.

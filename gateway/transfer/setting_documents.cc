@@ -40,14 +40,6 @@ std::string CanonicalJson(const nlohmann::json& value, int depth) {
   return SortedList(std::move(children));
 }
 
-std::string CanonicalSetting(absl::string_view text) {
-  const auto json = nlohmann::json::parse(text.begin(), text.end(), nullptr, false);
-  if (!json.is_discarded()) return CanonicalJson(json, 0);
-  pugi::xml_document document;
-  return document.load_buffer(text.data(), text.size()) ? CanonicalXml(document, 0)
-                                                        : std::string(text);
-}
-
 void TranslateLifecycle(pugi::xml_node root, std::vector<std::string>& dropped) {
   root.remove_child("ExpiryUpdatedAt");  // MinIO's bookkeeping
   for (pugi::xml_node rule = root.child("Rule"); !rule.empty();) {
@@ -94,6 +86,14 @@ Translation TranslateSetting(absl::string_view subresource, absl::string_view do
   if (subresource == "object-lock") content = root.child("Rule");
   if (content.first_child().type() == pugi::node_element) translation.text = ToText(xml);
   return translation;
+}
+
+std::string CanonicalSetting(absl::string_view text) {
+  const auto json = nlohmann::json::parse(text.begin(), text.end(), nullptr, false);
+  if (!json.is_discarded()) return CanonicalJson(json, 0);
+  pugi::xml_document document;
+  return document.load_buffer(text.data(), text.size()) ? CanonicalXml(document, 0)
+                                                        : std::string(text);
 }
 
 bool IsSameSetting(absl::string_view a, absl::string_view b) {

@@ -22,6 +22,9 @@ Translation TranslateSetting(absl::string_view subresource, absl::string_view do
 // Whether two XML or JSON documents are equal but for white space, namespaces and order.
 bool IsSameSetting(absl::string_view a, absl::string_view b);
 
+// The form in which they are compared. Empty for an empty document.
+std::string CanonicalSetting(absl::string_view text);
+
 // The canned ACL that grants the most without exceeding an AccessControlPolicy.
 Translation TranslateAcl(absl::string_view document);
 

@@ -100,6 +100,22 @@ absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::st
   return job.destination.CallWithRetries(request).status();
 }
 
+std::string WithoutBarriers(const std::string& policy) {
+  return WithoutStatement(
+      WithoutStatement(WithoutStatement(policy, kImportedDenies), kNewBucketBarrier),
+      kImportBarrier);
+}
+
+absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
+  const std::string scope(param::kPolicyScope.name);
+  if (!absl::StrContains(policy, "\"Deny\"")) return Headers();
+  ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
+  if (binds_users) return Headers();
+  job.report.AddNote(job.bucket, "policy",
+                     "as in the source, it applies to anonymous requests only");
+  return Headers{{scope, "anonymous"}};
+}
+
 absl::StatusOr<bool> SourcePolicyBindsUsers(const BucketJob& job) {
   ASSIGN_OR_RETURN(const StoreReply reply,
                    job.source.CallWithRetries(job.Request().With("GET", {{"policy", ""}})));

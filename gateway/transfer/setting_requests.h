@@ -12,6 +12,17 @@
 
 namespace ballast::s3::importer {
 
+// The statements that close a bucket until it has the source's policy. Being part of the policy, they outlast an
+// interruption, and disappear in the same write that sets it.
+inline constexpr char kNewBucketBarrier[] = "BallastImportOfNewBucket";
+inline constexpr char kImportBarrier[] = "BallastImport";
+inline constexpr char kImportedDenies[] = "BallastImportedDeny";
+
+std::string WithoutBarriers(const std::string& policy);
+
+// For writing `policy`, which stems from the source.
+absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy);
+
 // Empty if the bucket or the store has no such setting.
 absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
                                         const char* subresource);

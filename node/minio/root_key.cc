@@ -83,7 +83,7 @@ ProvisionedKey RootNotApplied(absl::string_view why) {
 class RootKeyAttempt {
  public:
   RootKeyAttempt(client::Client& client, const client::AccessKey& root, const std::string& node)
-      : client_(client), keys_(client), root_(root), node_field_("node " + node) {}
+      : client_(client), keys_(client), root_(root), node_(node) {}
 
   absl::StatusOr<ProvisionedKey> Run(const std::vector<std::string>& disks) {
     ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, client::SealingKeys(client_).Fetch());
@@ -187,7 +187,7 @@ class RootKeyAttempt {
   }
 
   absl::StatusOr<ProvisionedKey> Keep() {
-    ASSIGN_OR_RETURN(ProvisionedKey key, ProvisionKey(client_, root_));
+    ASSIGN_OR_RETURN(ProvisionedKey key, ProvisionKey(client_, root_, /*first=*/false, node_));
     if (!key.id.empty()) return key;
     return RootNotApplied(
         absl::StrCat("the key '", root_.id,
@@ -218,6 +218,7 @@ class RootKeyAttempt {
     std::vector<std::string> notes;
     RETURN_IF_ERROR(StoreKey(notes));
     CrashIfTested("root_created");
+    RETURN_IF_ERROR(RecordSuppliedKey(client_, root_, node_));
     RETURN_IF_ERROR(RetireKeys(notes));
     for (const char* field : {kRootChanging, kRootsToRemove, kRootToDisable})
       record_.fields.erase(field);
@@ -277,7 +278,8 @@ class RootKeyAttempt {
   client::Client& client_;
   client::AccessKeys keys_;
   const client::AccessKey& root_;
-  const std::string node_field_;
+  const std::string node_;
+  const std::string node_field_ = "node " + node_;
   std::string fingerprint_;
   std::string sealing_key_id_;
   StartRecord record_;

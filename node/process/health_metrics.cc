@@ -17,6 +17,7 @@
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/missing_keys.h"
 #include "gateway/s3/model/plaintext_scan.h"
+#include "gateway/s3/model/unconfirmed_copy.h"
 #include "gateway/s3/model/unreadable_records.h"
 
 namespace ballast::standalone {
@@ -96,6 +97,9 @@ JobResult HealthMetrics::Assess() {
       redundancy.findings.push_back(std::move(finding));
     }
     for (v1::Finding& finding : s3::FindExpiryDelay(client_, &cancel_)) {
+      redundancy.findings.push_back(std::move(finding));
+    }
+    for (v1::Finding& finding : s3::FindUnconfirmedCopy(client_, &cancel_)) {
       redundancy.findings.push_back(std::move(finding));
     }
     const client::CallControl brief{&cancel_, client::RetryLimits{.total = absl::Seconds(2)}};

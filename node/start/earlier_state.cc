@@ -10,6 +10,7 @@
 #include "common/mirror/copy_check.h"
 #include "common/mirror/lineage.h"
 #include "common/types/restore_record.h"
+#include "gateway/s3/model/unconfirmed_copy.h"
 #include "node/hold/hold_files.h"
 #include "node/start/old_copy.h"
 
@@ -48,7 +49,8 @@ std::vector<std::string> WorkingPathsOf(const Store& store) {
 }
 
 absl::Status EndSessionsOf(Store& store) {
-  RETURN_IF_ERROR(client::EndAllSessions(store.client()));
+  RETURN_IF_ERROR(client::EndAllSessions(store.client(), /*is_copy=*/true));
+  s3::runs_on_unrecorded_copy = false;
   RETURN_IF_ERROR(MarkLifecycleClock(store.client()));  // if RecordOldCopy could not
   for (const std::string& path : WorkingPathsOf(store)) hold::RenewStartMark(path);
   return absl::OkStatus();
@@ -78,10 +80,14 @@ std::unique_ptr<PeriodicJob> EndEarlierSessions(Store& store, bool is_copy,
     return nullptr;
   }
   RememberEarlierState(paths);
+  s3::runs_on_unrecorded_copy = true;
   const absl::Status ended = store.RunStartStep(nullptr, [&] { return EndSessionsOf(store); });
   notes.push_back(
       absl::StrCat("this may be an earlier state of the store; ", kRevivedAccessWarning,
                    ". If you have rotated the keys since then, repeat 'ballast secure --rotate'"));
+  for (const v1::Finding& finding : s3::FindUnconfirmedCopy(store.client(), nullptr)) {
+    notes.push_back(client::FindingLine(finding));
+  }
   if (ended.ok()) {
     notes.emplace_back(
         client::CheckSessionsCanEnd(store.client()).ok()

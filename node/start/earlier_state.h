@@ -11,7 +11,8 @@
 #include "node/store.h"
 
 // A start from metadata that may lack acknowledged changes ends all sessions, because it does not
-// know which of them were ended (docs/internals/formats/start_records.md#restore).
+// know which of them were ended, and makes the store an unconfirmed copy
+// (docs/internals/formats/start_records.md#restore).
 
 namespace ballast::standalone {
 

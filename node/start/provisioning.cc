@@ -15,12 +15,28 @@
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/missing_keys.h"
+#include "gateway/s3/model/origins.h"
 #include "gateway/s3/model/stored_access.h"
 #include "node/minio/root_key.h"
 #include "node/start/start_wait.h"
 
 namespace ballast::standalone {
 namespace {
+
+// The names of the options in the records of the starts.
+constexpr char kKeyOption[] = "option key";
+constexpr char kBucketOption[] = "option bucket ";
+constexpr char kOptionValue[] = "value";
+
+std::string DigestOfKey(const client::AccessKey& key) {
+  return s3::DigestOfValue(absl::StrCat(key.id, "\n", key.secret));
+}
+
+// A start without the options forgets nothing.
+void RecordKey(const s3::StartOrigin& origin, const client::AccessKey& wanted) {
+  if (wanted.secret.empty() && origin.Knows(kKeyOption)) return;
+  origin.Record(kKeyOption, {{kKeyOption, {{kOptionValue, DigestOfKey(wanted)}}}});
+}
 
 // The stored key that the options refer to, or null.
 const client::AccessKey* SelectKey(const std::vector<client::AccessKey>& stored,
@@ -100,13 +116,21 @@ std::string AnonymousPolicy(const BucketEntry& entry) {
 }  // namespace
 
 absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client::AccessKey& wanted,
-                                            bool first) {
+                                            bool first, const std::string& node) {
   client::AccessKeys keys(client);
+  ASSIGN_OR_RETURN(const s3::StartOrigin origin, s3::StartOrigin::Read(client, node));
+  const bool is_repeated = wanted.secret.empty()
+                               ? origin.Knows(kKeyOption)
+                               : origin.Repeats(kKeyOption, kOptionValue, DigestOfKey(wanted));
   ASSIGN_OR_RETURN(const std::vector<client::AccessKey> stored, keys.List());
   ProvisionedKey result;
   if (const client::AccessKey* const key = SelectKey(stored, wanted, first)) {
     result.id = key->id;
-    if (!wanted.secret.empty() && wanted.secret != key->secret) {
+    const bool differs = !wanted.secret.empty() && wanted.secret != key->secret;
+    if (differs && is_repeated && !key->secret.empty()) {
+      result.note =
+          "the key has got another secret since this one was supplied, and keeps that one";
+    } else if (differs) {
       const auto set_secret = [&wanted](client::AccessKey& changed) {
         changed.secret = wanted.secret;
         return absl::OkStatus();
@@ -119,6 +143,9 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client
   } else if (const absl::Status found = keys.Get(wanted.id).status();
              client::IsUnreadableRecord(found)) {
     result.note = absl::StrCat(found.message(), "; see 'ballast status'");
+    return result;
+  } else if (stored.empty() && is_repeated && !first) {
+    result.note = "all access keys were removed; to add one, run 'ballast key create'";
   } else if (stored.empty() || first) {
     RETURN_IF_ERROR(BeginRootKeyRecord(client));
     ASSIGN_OR_RETURN(const client::AccessKey created, CreateFirstKey(keys, wanted));
@@ -136,7 +163,15 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client
         stored, [](const client::AccessKey& other) { return other.secret.empty(); });
     if (lost != stored.end()) result.note = UndecryptableNote(client, lost->id);
   }
+  RecordKey(origin, wanted);
   return result;
+}
+
+absl::Status RecordSuppliedKey(client::Client& client, const client::AccessKey& key,
+                               const std::string& node) {
+  ASSIGN_OR_RETURN(const s3::StartOrigin origin, s3::StartOrigin::Read(client, node));
+  RecordKey(origin, key);
+  return absl::OkStatus();
 }
 
 absl::Status ValidateBucketAccess(const std::vector<std::string>& entries) {
@@ -144,12 +179,18 @@ absl::Status ValidateBucketAccess(const std::vector<std::string>& entries) {
   return absl::OkStatus();
 }
 
-absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::string>& entries) {
+absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::string>& entries,
+                              const std::string& node) {
+  ASSIGN_OR_RETURN(const s3::StartOrigin origin, s3::StartOrigin::Read(client, node));
+  s3::Supplied supplied;
   s3::Buckets buckets(client);
   std::vector<BucketEntry> missing;
   for (const std::string& text : entries) {
-    ASSIGN_OR_RETURN(const BucketEntry entry, ParseBucketEntry(text));
+    ASSIGN_OR_RETURN(BucketEntry entry, ParseBucketEntry(text));
     const std::string& name = entry.name;
+    if (entry.downloads || entry.uploads) supplied[kBucketOption + name] = {{kOptionValue, text}};
+    if (origin.Repeats(kBucketOption + name, kOptionValue, text))
+      entry.downloads = entry.uploads = false;
     const absl::Status found = buckets.Find(name).status();
     if (found.ok() || client::IsUnreadableRecord(found)) {
       continue;
@@ -169,6 +210,7 @@ absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::str
     const absl::Status created = buckets.Create(bucket);
     if (!client::IsUnreadableRecord(created)) RETURN_IF_ERROR(created);
   }
+  origin.Record(kBucketOption, std::move(supplied));
   return absl::OkStatus();
 }
 

@@ -10,7 +10,8 @@
 #include "client/client_parts.h"
 
 // The access key and the buckets that ballastd's options ask for. Both functions run at every start,
-// write only what differs, and never remove anything.
+// write only what differs, and never remove anything. An option that an earlier start had too gives
+// nobody access again. `node` is Store::NodeKey.
 
 namespace ballast::standalone {
 
@@ -25,12 +26,16 @@ struct ProvisionedKey {
 // id, which may have been revoked, or an unknown secret without an id changes nothing and gets a note.
 // `first`: the keys that the store has came from a conversion or a file, and do not count.
 absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client::AccessKey& wanted,
-                                            bool first = false);
+                                            bool first = false, const std::string& node = "");
+// For a key that the start has stored by other means.
+absl::Status RecordSuppliedKey(client::Client& client, const client::AccessKey& key,
+                               const std::string& node);
 
 // INVALID_ARGUMENT unless each entry is NAME or NAME:ACCESS, with an access of `mc anonymous set`.
 absl::Status ValidateBucketAccess(const std::vector<std::string>& entries);
 
-// Creates the missing buckets, with their anonymous access. INVALID_ARGUMENT: an invalid name; none is created then.
-absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::string>& entries);
+// Creates the missing buckets, with their anonymous access unless they were removed. INVALID_ARGUMENT: an invalid name; none is created then.
+absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::string>& entries,
+                              const std::string& node = "");
 
 }  // namespace ballast::standalone

@@ -8,7 +8,8 @@ ballast_library(apply_document
 target_compile_options(apply_document PRIVATE -O1)
 
 if(BALLAST_GRPC)
-  ballast_library(apply_provision SOURCES bucket_plan.cc integration_plan.cc local_buckets.cc provision.cc DEPS admin_methods apply_document)
+  ballast_library(apply_provision SOURCES bucket_plan.cc integration_plan.cc local_buckets.cc provision.cc
+    ALONE repeated_start.cc DEPS admin_methods apply_document)
   ballast_library(apply_cli SOURCES apply_verb.cc endpoint_buckets.cc DEPS apply_provision client_cli s3_import)
   foreach(library apply_provision apply_cli)
     target_compile_options(${library} PRIVATE -O1)

@@ -45,6 +45,7 @@ absl::Status IntegrationPlan::PlanIntegration(const Integration& wanted) {
   // Only a running Vault can show that its new settings open the stored keys, and only a running
   // store can deliver a backlog or replace a damaged record.
   if (mode_ == Mode::kStart && (absl::IsFailedPrecondition(status) || absl::IsDataLoss(status))) {
+    report_.postponed.push_back(request.entry());
     report_.warnings.push_back(
         Located(document_.path, wanted.line, absl::StrCat("NOT applied: ", status.message())));
     return absl::OkStatus();

@@ -13,9 +13,11 @@
 #include "gateway/admin/contract.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/supplied_identities.h"
 #include "gateway/s3/model/stored_config.h"
 #include "tools/apply/bucket_plan.h"
 #include "tools/apply/integration_plan.h"
+#include "tools/apply/repeated_start.h"
 
 namespace ballast::apply {
 namespace {
@@ -183,11 +185,18 @@ std::string Summary(const Report& report) {
 
 absl::StatusOr<Report> Apply(const Document& document, BucketApi& api, const AdminCall& admin,
                              bool dry_run) {
-  return Applier(document, api, admin, dry_run ? Mode::kDryRun : Mode::kApply).Run();
+  ASSIGN_OR_RETURN(Report report,
+                   Applier(document, api, admin, dry_run ? Mode::kDryRun : Mode::kApply).Run());
+  if (dry_run || report.changes.empty()) return report;
+  // For a later start with this file. An older store has no such records.
+  api::RecordOriginResponse response;
+  for (const auto& request : admin::PlanOriginRequests("", DigestDocument(document)))
+    admin(request, response).IgnoreError();
+  return report;
 }
 
 absl::StatusOr<Report> Provision(const Document& document, client::Client& client,
-                                 const s3::EndpointOptions& endpoint) {
+                                 const s3::EndpointOptions& endpoint, const std::string& node) {
   const client::WriterScope writer(v1::WRITER_STORE);  // a write fence must not prevent a start
   client::Cancellation cancel;
   const AdminCall run_here = [&](const admin::Message& request, admin::Message& response) {
@@ -204,7 +213,16 @@ absl::StatusOr<Report> Provision(const Document& document, client::Client& clien
   });
   const std::unique_ptr<BucketApi> buckets =
       MakeLocalBuckets(client, endpoint.encryption_key_file, endpoint.kms_secret_key, has_vault);
-  return Applier(document, *buckets, run_here, Mode::kStart).Run();
+  ASSIGN_OR_RETURN(const s3::StartOrigin origin, s3::StartOrigin::Read(client, node));
+  ASSIGN_OR_RETURN(const Document changed,
+                   WithoutRepetitions(document, origin, *buckets, run_here));
+  ASSIGN_OR_RETURN(Report report, Applier(changed, *buckets, run_here, Mode::kStart).Run());
+  Document applied = document;
+  std::erase_if(applied.integrations, [&report](const auto& one) {
+    return absl::c_linear_search(report.postponed, one.value.entry());
+  });
+  origin.Record(kFileEntryPrefix, DigestDocument(applied));
+  return report;
 }
 
 }  // namespace ballast::apply

@@ -26,7 +26,8 @@ struct Report {
   };
   std::vector<Change> changes;
   size_t unchanged = 0;
-  std::vector<std::string> warnings;  // "FILE:LINE: text"
+  std::vector<std::string> warnings;   // "FILE:LINE: text"
+  std::vector<std::string> postponed;  // the integrations that a start could not apply
 };
 
 // At a node's start, nothing may depend on an outside service.
@@ -41,9 +42,9 @@ std::string Summary(const Report& report);
 absl::StatusOr<Report> Apply(const Document& document, BucketApi& api, const AdminCall& admin,
                              bool dry_run);
 
-// The same in this process. It needs no S3 endpoint, but a `client` that can store access keys: its
+// The same at the start of `node`, without what would undo a revocation (repeated_start.h). It needs no S3 endpoint, but a `client` that can store access keys: its
 // cluster is up, and this process has the sealing key. Of `endpoint` it uses the master keys.
 absl::StatusOr<Report> Provision(const Document& document, client::Client& client,
-                                 const s3::EndpointOptions& endpoint);
+                                 const s3::EndpointOptions& endpoint, const std::string& node);
 
 }  // namespace ballast::apply

@@ -100,7 +100,8 @@ std::string RevivedAccessText(const RestoreReport& report) {
       "all temporary sessions and console logins have ended, except on an "
       "s3gateway that is not upgraded yet\nthe backup has ",
       Counted(report.access_keys.size(), "access key"), report.access_keys.empty() ? "\n" : ":\n",
-      FirstKeysText(report.access_keys), kRevivedAccessWarning, "\n");
+      FirstKeysText(report.access_keys), kRevivedAccessWarning,
+      "\nthe store sends no replicas and no events until you run '", kConfirmCopyCommand, "'\n");
 }
 
 std::string MissingObjectsAndRecordsText(const RestoreReport& report,

@@ -30,7 +30,7 @@ if(BALLAST_GRPC)
     SOURCES s3/access_verbs.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/explain_access.cc s3/rewind_verb.cc
             s3/identity_change_verbs.cc s3/named_policy_verbs.cc s3/trace_verb.cc s3/user_group_verbs.cc
             s3/openid_verbs.cc s3/standby_verbs.cc s3/switch_verbs.cc s3/webhook_verbs.cc
-            s3/integration_verbs.cc s3/ldap_verbs.cc s3/limit_verbs.cc s3/snapshot_verbs.cc s3/undo_verbs.cc s3/clock_verb.cc
+            s3/integration_verbs.cc s3/ldap_verbs.cc s3/limit_verbs.cc s3/snapshot_verbs.cc s3/undo_verbs.cc s3/clock_verb.cc s3/confirm_copy_verb.cc
             s3/destination_verbs.cc s3/replicate_verbs.cc
     DEPS admin_methods cli_endpoint_objects client_admin s3_import)
   ballast_library(cli_endpoint_objects

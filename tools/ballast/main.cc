@@ -43,6 +43,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddRewindVerb(verbs);
   ballast::s3::AddUndoVerbs(verbs);
   ballast::s3::AddClockVerb(verbs);
+  ballast::s3::AddConfirmCopyVerb(verbs);
   ballast::s3::AddIntegrationVerbs(verbs);
   ballast::s3::AddWebhookVerbs(verbs);
   ballast::s3::AddDestinationVerbs(verbs);

@@ -25,6 +25,7 @@ if(BALLAST_GRPC)
     SOURCES disk_conversion.cc disk_config.cc disk_identities.cc disk_import.cc disk_store.cc disk_versions.cc identity_import.cc
             destination_space.cc disk_space.cc redundancy_check.cc removal_queue.cc master_key.cc minio_vault.cc skipped_data.cc store_import.cc stored_size.cc
             live/check.cc live/difference.cc live/headroom.cc live/hidden_keys.cc source_integrations.cc
+    ALONE followed_identities.cc import_origin.cc
     DEPS live_plans admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core s3_local_store space_forecast vault_wrapping)
   ballast_library(s3_import
     ALONE import_verb.cc temporary_key.cc

@@ -71,6 +71,8 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   ASSIGN_OR_RETURN(const Selection selection, SelectBuckets(import.selection, deployment, source));
   StoreJob job{import.options, source, destination, report, import.cancel, admin};
   job.import_bucket = import.import_bucket;
+  // A conversion replaces everything, and is not repeated.
+  if (!import.options.adopts_configuration) job.origin = "disks " + deployment.id;
   SpaceGate gate(admin, import.disks.paths);
   RemovalQueue removals(deployment, report, import.await_safety);
   if (import.options.consume && !import.options.dry_run) {
@@ -81,13 +83,16 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   }
   DiskOutcome outcome;
   if (import.copies_identities) {
+    const uint64_t failures = report.failure_count();
     ASSIGN_OR_RETURN(api::Identities identities,
                      ReadDiskIdentities(deployment, import.disks, report, import.cancel));
     ApplyServerConfig(deployment, import.disks, import.options.adopts_configuration, identities,
                       report);
     outcome.survey.users = identities.users_size();
     outcome.survey.service_accounts = identities.keys_size();
-    ImportIdentities(job, std::move(identities));
+    // Unreadable files do not say that everybody was removed.
+    if (report.failure_count() == failures || identities.ByteSizeLong() != 0)
+      ImportIdentities(job, std::move(identities));
   }
   outcome.unfinished = ImportBuckets(job, selection);
   removals.Flush();

@@ -10,11 +10,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/ldap/entries.h"
 #include "gateway/s3/policy/policy.h"
 #include "gateway/transfer/setting_documents.h"
+#include "tools/import/followed_identities.h"
 #include "tools/import/source_integrations.h"
 
 namespace ballast::s3::importer {
@@ -40,16 +42,14 @@ class IdentityImport {
 
   absl::Status Run(Identities& all) {
     // As a key of its own, a secret that an interrupted run did not store is new and not a conflict.
-    for (Identities::User& user : *all.mutable_users()) {
-      if (!user.has_secret()) continue;
-      Identities::Key& key = *all.add_keys();
-      key.set_id(user.name());
-      key.set_user(user.name());
-      key.set_secret(user.secret());
-      user.clear_secret();
-    }
+    admin::SplitPrimaryKeys(all);
     for (Identities::Group& group : *all.mutable_groups())
       group.clear_members();  // the users say it
+    RETURN_IF_ERROR(followed_.Load());
+    // First, so that whoever is gone gets nothing that the other changes allow.
+    const Supplied present = admin::DigestIdentities(all);
+    RETURN_IF_ERROR(
+        followed_.Revoke([&](const std::string& name) { return !present.contains(name); }));
     RETURN_IF_ERROR(CompareBuiltInPolicies(all));
     RETURN_IF_ERROR(ImportKind("policy", all.policies(), &Identities::mutable_policies));
     RETURN_IF_ERROR(ImportKind("group", all.groups(), &Identities::mutable_groups));
@@ -57,7 +57,12 @@ class IdentityImport {
     RETURN_IF_ERROR(CheckMappings(mappings));
     RETURN_IF_ERROR(ImportKind("user", all.users(), &Identities::mutable_users));
     RETURN_IF_ERROR(ImportKind("mapping", mappings, MappingsIn));
-    return ImportKind("key", all.keys(), &Identities::mutable_keys);
+    RETURN_IF_ERROR(ImportKind("key", all.keys(), &Identities::mutable_keys));
+    // Its earlier form may have rights that the source has taken away.
+    return followed_.Revoke([this](const std::string& name) {
+      const Name parts = absl::StrSplit(name, absl::MaxSplits(' ', 1));
+      return left_out_.contains(parts);
+    });
   }
 
  private:
@@ -150,16 +155,23 @@ class IdentityImport {
         LeaveOut(kind, NameOf(item), reason);
         continue;
       }
+      Item changed = item;
+      if (!followed_.Reduce(admin::OriginName(item), changed)) continue;
       if (bytes + item.ByteSizeLong() > kIdentityBatchBytes ||
           batch.size() == kIdentityBatchEntries) {
         RETURN_IF_ERROR(ImportBatch(kind, request, batch, only_checks));
         batch.Clear();
         bytes = 0;
       }
-      *batch.Add() = item;
+      *batch.Add() = std::move(changed);
       bytes += item.ByteSizeLong();
     }
-    return ImportBatch(kind, request, batch, only_checks);
+    RETURN_IF_ERROR(ImportBatch(kind, request, batch, only_checks));
+    if (only_checks) return absl::OkStatus();
+    for (const Item& item : items) {
+      if (!left_out_.contains({kind, NameOf(item)})) followed_.Adopt(admin::OriginName(item), item);
+    }
+    return followed_.Save();
   }
 
   // `batch` is in `request`.
@@ -172,7 +184,10 @@ class IdentityImport {
     api::ImportIdentitiesResponse response;
     if (job_.admin != nullptr) RETURN_IF_ERROR(job_.admin(request, response));
     for (const auto& entry : response.updated()) {
-      if (job_.options.force_settings || replaceable_.contains({kind, entry.name()})) continue;
+      if (job_.options.force_settings || replaceable_.contains({kind, entry.name()}) ||
+          followed_.Contains(absl::StrCat(kind, " ", entry.name()))) {
+        continue;
+      }
       LeaveOut(kind, entry.name(),
                "the destination has a different one, which keeps its status, secret and rights; "
                "--force-settings copies it anyway");
@@ -198,9 +213,16 @@ class IdentityImport {
   }
 
   const StoreJob& job_;
+  FollowedIdentities followed_{job_};
   std::set<Name> left_out_;
   std::set<Name> replaceable_;
 };
+
+bool HasImportedIdentities(const StoreJob& job) {
+  FollowedIdentities followed(job);
+  followed.Load().IgnoreError();
+  return !followed.empty();
+}
 
 // The archive does not name the root user. A key that MinIO accepts and does not list is that user's.
 std::string RootUserOf(const admin::minio::ArchiveFiles& files, const StoreOptions& source) {
@@ -246,7 +268,8 @@ void ImportIdentities(const StoreJob& job, api::Identities identities) {
                               "--destination-key cannot create them; use --cluster or --endpoint");
   }
   const absl::Status status = IdentityImport(job).Run(identities);
-  if (absl::IsPermissionDenied(status) || absl::IsUnimplemented(status)) {
+  if ((absl::IsPermissionDenied(status) || absl::IsUnimplemented(status)) &&
+      !HasImportedIdentities(job)) {
     job.report.AddNote("", kIdentitiesSubject, std::string(status.message()));
   } else if (!status.ok()) {
     job.report.AddFailure("", "", "", absl::StrCat(kIdentitiesSubject, ": ", status.message()));
@@ -257,7 +280,10 @@ void ImportSourceIdentities(const StoreJob& job, const StoreOptions& source) {
   absl::StatusOr<api::Identities> identities = FetchIdentities(job, source);
   if (identities.ok()) NoteSourceIntegrations(job, source);
   if (identities.ok()) return ImportIdentities(job, *std::move(identities));
-  job.report.AddNote("", kIdentitiesSubject, std::string(identities.status().message()));
+  const std::string reason(identities.status().message());
+  if (!HasImportedIdentities(job)) return job.report.AddNote("", kIdentitiesSubject, reason);
+  job.report.AddFailure("", "", "",
+                        absl::StrCat(kIdentitiesSubject, " may have been revoked: ", reason));
 }
 
 }  // namespace ballast::s3::importer

@@ -15,7 +15,8 @@ namespace ballast::s3::importer {
 absl::StatusOr<api::Identities> IdentitiesOfFiles(const admin::minio::ArchiveFiles& files,
                                                   absl::string_view root_user, Report& report);
 
-// Creates those that the destination lacks. One that differs there is replaced only with
+// Creates those that the destination lacks, and follows the source for those of an earlier run
+// (followed_identities.h). Any other that differs there is replaced only with
 // ImportOptions::force_settings. Whoever depends on an entry that is left out is left out too, so no
 // right is widened. Can stop at any step and be repeated; an outage is a failure in the report.
 void ImportIdentities(const StoreJob& job, api::Identities identities);

@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -364,14 +365,16 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
   }
   StoreWithHiddenKeys whole(source, !arguments.no_hidden_keys, options.retries, report,
                             command.cancel);
-  const StoreJob job{options,
-                     whole,
-                     destination,
-                     report,
-                     command.cancel,
-                     AdminOf(command),
-                     RecordingImporter(command, arguments.source.url)};
+  StoreJob job{options,
+               whole,
+               destination,
+               report,
+               command.cancel,
+               AdminOf(command),
+               RecordingImporter(command, arguments.source.url)};
+  job.origin = std::string(absl::StripSuffix(arguments.source.url, "/"));
   if (arguments.copies_identities()) ImportSourceIdentities(job, arguments.source);
+  if (arguments.selection.empty()) CloseRemovedBuckets(job, selection);
   ImportBuckets(job, selection).IgnoreError();  // it is in the report
   return PrintReport(command, report);
 }

@@ -4,14 +4,18 @@
 #include <nlohmann/json.hpp>
 
 #include <optional>
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/unbucketed.h"
 #include "gateway/admin/contract.h"
 #include "gateway/admin/rate_limits.h"
+#include "gateway/transfer/followed_settings.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_undo.pb.h"
+#include "tools/import/import_origin.h"
 #include "tools/import/key_import.h"
 
 namespace ballast::s3::importer {
@@ -163,9 +167,25 @@ absl::Status CopyCompression(const StoreJob& job, const std::string& bucket) {
   return absl::OkStatus();
 }
 
-absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
-                             const std::vector<std::string>& prefixes) {
+// The arguments outlive the result.
+BucketJob JobOfBucket(const StoreJob& job, const std::string& bucket, Supplied& origins) {
   BucketJob bucket_job{job.options, job.source, job.destination, job.report, job.cancel, bucket};
+  if (job.origin.empty()) return bucket_job;
+  const std::string name = kBucketOriginPrefix + bucket;
+  FieldDigests& stored = origins[name];
+  bucket_job.origins->digests = stored;
+  bucket_job.origins->store = [&job, name, &stored](const FieldDigests& digests) {
+    if (digests == stored) return absl::OkStatus();
+    absl::Status status = ChangeImportOrigin(job, {{name, digests}});
+    if (status.ok()) stored = digests;
+    return status;
+  };
+  return bucket_job;
+}
+
+absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
+                             const std::vector<std::string>& prefixes, Supplied& origins) {
+  BucketJob bucket_job = JobOfBucket(job, bucket, origins);
   bucket_job.consume = job.consume;
   bucket_job.admit = job.admit;
   if (prefixes.front().empty() && bucket != kUnbucketed && !job.source.is_on_disks()) {
@@ -213,13 +233,31 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
 
 }  // namespace
 
+void CloseRemovedBuckets(const StoreJob& job, const Selection& all) {
+  // ImportBuckets reports a failure.
+  Supplied origins = ReadImportOrigin(job).value_or(Supplied());
+  for (const auto& [name, digests] : origins) {
+    if (!absl::StartsWith(name, kBucketOriginPrefix) || !digests.contains("policy")) continue;
+    const std::string bucket(absl::StripPrefix(name, kBucketOriginPrefix));
+    if (all.contains(bucket)) continue;
+    BucketJob removed = JobOfBucket(job, bucket, origins);
+    const absl::Status status = CloseRemovedBucket(removed);
+    if (!status.ok()) job.report.AddFailure(bucket, "", "", status.message());
+  }
+}
+
 absl::Status ImportBuckets(const StoreJob& job, const Selection& selection) {
+  absl::StatusOr<Supplied> origins = ReadImportOrigin(job);
+  if (!origins.ok()) {
+    job.report.AddFailure("", "", "", origins.status().message());
+    return origins.status();
+  }
   absl::Status first;
   absl::Status status;
   for (const auto& [bucket, prefixes] : selection) {
     // After these errors the remaining buckets are only listed.
     if (!IsUnreachable(status) && !job.cancel.cancelled()) {
-      status = ImportWithQuota(job, bucket, prefixes);
+      status = ImportWithQuota(job, bucket, prefixes, *origins);
     }
     if (job.cancel.cancelled()) {
       status = absl::CancelledError("interrupted; run it again to continue");

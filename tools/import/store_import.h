@@ -31,10 +31,15 @@ struct StoreJob {
   BucketImporter import_bucket = ImportBucket;
   decltype(BucketJob::consume) consume = nullptr;
   decltype(BucketJob::admit) admit = nullptr;
+  // Names the source, so that later runs follow its changes (import_origin.h). Empty: they cannot.
+  std::string origin = "";
 };
 
 // Imports the buckets and their quotas. Every failure goes to the report. Returns the first that left a
 // bucket unfinished although it could be converted.
 absl::Status ImportBuckets(const StoreJob& job, const Selection& selection);
+
+// Closes the buckets of earlier runs that are not among `all` that the source has now.
+void CloseRemovedBuckets(const StoreJob& job, const Selection& all);
 
 }  // namespace ballast::s3::importer

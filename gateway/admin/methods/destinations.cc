@@ -215,7 +215,7 @@ absl::StatusOr<api::DestinationResponse> SetDestination(Call& call,
                                                         const api::SetDestinationRequest& request) {
   s3::Destinations destinations(call.client);
   const api::DestinationSettings& settings = request.settings();
-  absl::StatusOr<s3::Destination> before = destinations.Open(request.name());
+  absl::StatusOr<s3::Destination> before = destinations.Unseal(request.name());
   // A secret that is replaced need not be readable.
   if (absl::IsDataLoss(before.status()) && settings.has_secret_access_key())
     before = destinations.Describe(request.name());

@@ -11,14 +11,16 @@
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/ldap/stored_mappings.h"
+#include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_plan.h"
+#include "gateway/admin/methods/supplied_identities.h"
 #include "gateway/s3/ldap/person.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/policy/account_ids.h"
 #include "protos/admin_identities.pb.h"
 
-// ExportIdentities and ImportIdentities.
+// ExportIdentities, ImportIdentities and RecordOrigin.
 
 namespace ballast::admin {
 namespace {
@@ -86,6 +88,31 @@ absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
     RETURN_IF_ERROR(WriteIdentities(call.client, plan.changes, stored, go_on));
   }
   return std::move(plan.report);
+}
+
+// What the starts have supplied is never returned, because it includes the digests of the store's secrets.
+absl::StatusOr<api::RecordOriginResponse> RecordOrigin(Call& call,
+                                                       const api::RecordOriginRequest& request) {
+  const std::string origin =
+      request.source().empty() ? s3::kStartOrigin : "import " + request.source();
+  s3::Supplied changes;
+  for (const api::OriginEntry& entry : request.entries()) {
+    s3::FieldDigests& digests = changes[entry.name()];
+    if (entry.digests().empty()) continue;
+    const nlohmann::json json = ParseJson(entry.digests()).value_or(nullptr);
+    if (!json.is_object() || !absl::c_all_of(json, [](const auto& one) { return one.is_string(); }))
+      return absl::InvalidArgumentError("'digests' must be a JSON object of strings");
+    json.get_to(digests);
+  }
+  api::RecordOriginResponse response;
+  if (!changes.empty()) {
+    RETURN_IF_ERROR(s3::ChangeOrigin(call.client, origin, changes));
+  } else if (!request.source().empty()) {
+    ASSIGN_OR_RETURN(const s3::Supplied supplied, s3::ReadOrigin(call.client, origin));
+    for (const auto& [name, digests] : supplied)
+      *response.add_entries() = OriginMessage(name, digests);
+  }
+  return response;
 }
 
 absl::Status AddStoredMappings(client::Client& client, StoredIdentities& stored) {
@@ -190,6 +217,7 @@ absl::Status WriteIdentities(client::Client& client, const api::Identities& chan
 void AddIdentityTransferMethods(Handlers& handlers) {
   handlers.Add(ExportIdentities);
   handlers.Add(ImportIdentities);
+  handlers.Add(RecordOrigin);
 }
 
 }  // namespace ballast::admin

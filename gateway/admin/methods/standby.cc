@@ -409,9 +409,10 @@ absl::StatusOr<api::DemoteCopyResponse> DemoteCopy(Call& call,
     ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
     ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
     RETURN_IF_ERROR(SaveEmptySettings(call, lease, entries));
-    const Entries offered = standby::PlanDemotion(stored, entries);
+    const Entries offered = standby::PlanDemotion(stored, entries, call.access_key_id);
     RETURN_IF_ERROR(WriteEntries(call, lease, offered));
-    response.set_entries(static_cast<uint32_t>(offered.size()));
+    response.set_entries(static_cast<uint32_t>(
+        absl::c_count_if(offered, [](const auto& one) { return !one.second.is_own(); })));
     // The store has changed since its last source reported.
     const auto is_outdated = [&](const s3::SourceReport& report) {
       return report.bucket == kUnbucketed && lease.content()["promoted"] == true;

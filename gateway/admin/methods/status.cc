@@ -16,6 +16,7 @@
 #include "client/admin/findings.h"
 #include "client/admin/member_status.h"
 #include "client/admin/redundancy.h"
+#include "client/admin/session_epoch.h"
 #include "client/admin/status_words.h"
 #include "client/admin/write_fence.h"
 #include "client/backup/save.h"
@@ -42,6 +43,7 @@
 #include "gateway/s3/model/expiry_delay.h"
 #include "gateway/s3/model/job_reports.h"
 #include "gateway/s3/model/plaintext_scan.h"
+#include "gateway/s3/model/unconfirmed_copy.h"
 #include "gateway/s3/model/unreadable_records.h"
 #include "gateway/s3/observe/trace_filter.h"
 #include "protos/admin_cluster.pb.h"
@@ -113,6 +115,16 @@ absl::StatusOr<api::ClockState> ConfirmClock(Call& call, const api::ConfirmClock
   return s3::ConfirmClock(call.client, request.unix_ms(), &call.cancel);
 }
 
+absl::StatusOr<api::ConfirmCopyResponse> ConfirmCopy(Call& call, const api::ConfirmCopyRequest&) {
+  ASSIGN_OR_RETURN(const bool was_unconfirmed, client::ConfirmCopy(call.client));
+  if (s3::runs_on_unrecorded_copy) {
+    return absl::UnavailableError("the store has yet to record that it is a copy; free some space");
+  }
+  api::ConfirmCopyResponse response;
+  response.set_was_unconfirmed(was_unconfirmed);
+  return response;
+}
+
 absl::StatusOr<api::DescribeResponse> Describe(Call& call, const api::DescribeRequest&) {
   api::DescribeResponse response;
   response.set_version(VersionText());
@@ -157,6 +169,9 @@ std::vector<StatusPart> StartRecordChecks(Call& call) {
   });
   start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
     AddWarningFindings(s3::FindExpiryDelay(brief.client, &brief.cancel), part);
+  });
+  start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
+    AddWarningFindings(s3::FindUnconfirmedCopy(brief.client, &brief.cancel), part);
   });
   start(absl::Seconds(5), AddSealingKeyStatus);
   start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
@@ -308,6 +323,7 @@ void AddStatusMethods(Handlers& handlers) {
   handlers.Add(ResetRecord);
   handlers.Add(GetClock);
   handlers.Add(ConfirmClock);
+  handlers.Add(ConfirmCopy);
   handlers.Add(Trace);
 }
 

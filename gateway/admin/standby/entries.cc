@@ -60,6 +60,7 @@ nlohmann::json EncodeEntry(const Entry& entry) {
   if (entry.mapping.has_value()) record["mapping"] = ToJson(*entry.mapping);
   if (entry.enables_user) record["enables_user"] = true;
   if (entry.offered) record["offered"] = true;
+  if (entry.follows) record["follows"] = true;
   for (const auto& [source, mapping] : entry.other_denies)
     record["other_denies"][source] = ToJson(mapping);
   return record;
@@ -76,6 +77,7 @@ std::optional<Entry> DecodeEntry(absl::string_view text) {
   entry.conflicts = record.contains("conflicts");
   entry.enables_user = record.contains("enables_user");
   entry.offered = record.contains("offered");
+  entry.follows = record.contains("follows");
   if (record.contains("mapping") &&
       !FromJson(record["mapping"], UnknownFields::kReject, entry.mapping.emplace()).ok()) {
     return std::nullopt;

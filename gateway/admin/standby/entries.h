@@ -63,6 +63,8 @@ struct Entry {
   bool offered = false;  // by a demotion: the mapping in force is not the store's own
   // By source: the others' mappings of this DN that may deny. One with a left-out policy has none.
   std::map<std::string, api::Identities::Mapping> other_denies = {};
+  // By a demotion: this unrestricted key stays in force only until a source changes or removes it.
+  bool follows = false;
 };
 
 using Entries = std::map<EntryName, Entry>;

@@ -94,6 +94,19 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
   return pages;
 }
 
+void AddRemovedKeys(const std::vector<std::string>& ids,
+                    std::vector<api::ReceiveSettingsRequest>& pages) {
+  for (size_t i = 0; i < ids.size(); ++i) {
+    const api::StandbyEntry key = EntryMessage({Kind::kKey, ids[i]});
+    if (i != 0 && i % kPageEntriesMax == 0) {
+      api::ReceiveSettingsRequest& page = pages.emplace_back();
+      page.set_source(pages.front().source());
+      *page.mutable_after() = *page.mutable_through() = key;
+    }
+    *(i < kPageEntriesMax ? pages.front() : pages.back()).add_left_out() = key;
+  }
+}
+
 bool RemoveRefusedLimits(const absl::Status& refusal, api::ReceiveSettingsRequest& page) {
   if (!absl::StrContains(refusal.message(), "unknown field") &&
       !absl::StrContains(refusal.message(), "requires feature level")) {

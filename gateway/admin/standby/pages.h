@@ -21,6 +21,11 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
                                                    const std::vector<api::BucketSettings>& buckets,
                                                    std::set<EntryName> skipped = {});
 
+// Names them as left out. A demoted store keeps an unrestricted key that is merely absent, because the
+// sender may never have had it.
+void AddRemovedKeys(const std::vector<std::string>& ids,
+                    std::vector<api::ReceiveSettingsRequest>& pages);
+
 // Returns whether `refusal` comes from a destination below feature level 12 and `page` had rate limits, which it then
 // removes. They must not hold up the other changes, such as a revoked key.
 bool RemoveRefusedLimits(const absl::Status& refusal, api::ReceiveSettingsRequest& page);

@@ -243,8 +243,12 @@ class ReceivePlanner {
     const auto found = entries_.find(name);
     Entry entry = found == entries_.end() ? Entry{.state = Entry::State::kLocal} : found->second;
     if (is_shared) {
-      if (found == entries_.end() || (entry.conflicts && entry.is_own()))
-        plan_.records[name] = {.state = Entry::State::kShared, .generation = entry.generation};
+      if (found == entries_.end() || (entry.conflicts && entry.is_own()) ||
+          (entry.follows && entry.state == Entry::State::kLocal)) {
+        plan_.records[name] = {.state = Entry::State::kShared,
+                               .generation = entry.generation,
+                               .follows = entry.follows};
+      }
     } else if ((name.kind == Kind::kUser || name.kind == Kind::kGroup) && !entry.conflicts) {
       entry.conflicts = true;
       plan_.records[name] = std::move(entry);
@@ -458,7 +462,8 @@ absl::StatusOr<ReceivePlan> PlanReceive(const api::ReceiveSettingsRequest& reque
 absl::StatusOr<ReceivePlan> PlanTransfer(const std::vector<api::ReceiveSettingsRequest>& pages,
                                          const StoredIdentities& stored, const Entries& entries,
                                          const std::string& caller_key) {
-  return ReceivePlanner(pages, stored, entries).Plan(caller_key);
+  const Entries offered = WithRevokedKeysOffered(pages, stored, entries);
+  return ReceivePlanner(pages, stored, offered).Plan(caller_key);
 }
 
 }  // namespace ballast::admin::standby

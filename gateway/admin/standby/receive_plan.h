@@ -14,7 +14,7 @@
 // What a copy changes when it receives settings. Pure.
 //
 // The source is not trusted. Whatever it sends, every key that it creates or changes is disabled and read-only, no mapping takes effect,
-// and the store's own entries stay as they are.
+// and the store's own entries stay as they are, unless a demotion has handed them over.
 
 namespace ballast::admin::standby {
 
@@ -42,7 +42,12 @@ absl::StatusOr<ReceivePlan> PlanTransfer(const std::vector<api::ReceiveSettingsR
 // The records that mark, at a promotion, the identities that only this store has.
 Entries PlanLocal(const StoredIdentities& stored, const Entries& entries);
 
-// The records that let any source change the present identities, except the local ones and the store's own unrestricted keys.
-Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries);
+// The records that let any source change the present identities, except the local ones and `caller_key`.
+Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries,
+                     const std::string& caller_key);
+
+// Hands over the keys that follow the source, if it has changed or removed them.
+Entries WithRevokedKeysOffered(const std::vector<api::ReceiveSettingsRequest>& pages,
+                               const StoredIdentities& stored, Entries entries);
 
 }  // namespace ballast::admin::standby

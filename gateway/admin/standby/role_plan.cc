@@ -24,6 +24,25 @@ Entries EntriesExceptKeys(const StoredIdentities& stored) {
   return all;
 }
 
+bool IsUnrestrictedKey(const client::AccessKey& key) {
+  return key.user.empty() && !key.read_only && key.buckets.empty() && key.policy.empty();
+}
+
+// A standby needs its administrators, so their keys are not handed over like the others.
+void AddFollowingKeys(const StoredIdentities& stored, const Entries& entries,
+                      const std::string& caller_key, Entries& offered) {
+  for (const auto& [id, key] : stored.keys) {
+    if (!IsUnrestrictedKey(key)) continue;
+    const auto found = entries.find({Kind::kKey, id});
+    const bool is_new = found == entries.end();
+    Entry entry = is_new ? Entry{.state = Entry::State::kLocal} : found->second;
+    if (!is_new && !entry.follows && entry.state != Entry::State::kShared) continue;
+    if (!entry.follows && id == caller_key) continue;
+    entry.follows = id != caller_key;
+    offered[{Kind::kKey, id}] = entry;
+  }
+}
+
 }  // namespace
 
 Entries PlanLocal(const StoredIdentities& stored, const Entries& entries) {
@@ -39,13 +58,11 @@ Entries PlanLocal(const StoredIdentities& stored, const Entries& entries) {
   return local;
 }
 
-Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries) {
+Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries,
+                     const std::string& caller_key) {
   Entries offered = EntriesExceptKeys(stored);
   for (const auto& [id, key] : stored.keys) {
-    const bool is_restricted = key.read_only || !key.buckets.empty() || !key.policy.empty();
-    if (key.user.empty() ? is_restricted : IsTransferred(key, stored)) {
-      offered[{Kind::kKey, id}];
-    }
+    if (!IsUnrestrictedKey(key) && IsTransferred(key, stored)) offered[{Kind::kKey, id}];
   }
   for (const auto& [name, entry] : entries) {
     if (entry.state == Entry::State::kLocal) offered.erase(name);
@@ -61,7 +78,30 @@ Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries) {
     entry.offered = name.kind == Kind::kMapping && stored.mappings.contains(name.name) &&
                     !HasOwnMapping(stored, entry);
   }
+  AddFollowingKeys(stored, entries, caller_key, offered);
   return offered;
+}
+
+Entries WithRevokedKeysOffered(const std::vector<api::ReceiveSettingsRequest>& pages,
+                               const StoredIdentities& stored, Entries entries) {
+  const auto offer = [&entries](const std::string& id) {
+    const auto entry = entries.find({Kind::kKey, id});
+    if (entry != entries.end() && entry->second.follows)
+      entry->second = {.generation = entry->second.generation};
+  };
+  for (const api::ReceiveSettingsRequest& page : pages) {
+    for (const api::StandbyEntry& removed : page.left_out()) {
+      if (removed.kind() == KindText(Kind::kKey)) offer(removed.name());
+    }
+    for (const api::Identities::Key& sent : page.identities().keys()) {
+      const auto own = stored.keys.find(sent.id());
+      if (own == stored.keys.end()) continue;
+      client::AccessKey changed = own->second;
+      ApplyEntry(sent, changed);
+      if (changed != own->second || NewKey(sent).user != changed.user) offer(sent.id());
+    }
+  }
+  return entries;
 }
 
 }  // namespace ballast::admin::standby

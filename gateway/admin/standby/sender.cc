@@ -13,10 +13,12 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/reserved_keys.h"
+#include "gateway/admin/methods/bucket_status.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/admin/standby/transfer.h"
 #include "gateway/admin/switchover/steps.h"
 #include "gateway/s3/model/job_reports.h"
+#include "gateway/s3/model/replaced_store.h"
 #include "gateway/s3/model/replication_store.h"
 
 namespace ballast::admin::standby {
@@ -32,8 +34,35 @@ constexpr absl::Duration kRefreshInterval = absl::Hours(1);
 constexpr absl::Duration kRefreshIntervalWithWarnings = absl::Minutes(1);
 constexpr absl::Duration kTakeoverPoll = absl::Seconds(5);
 constexpr absl::Duration kTakeoverPollAfterRefusal = absl::Minutes(1);
+constexpr absl::Duration kTakeoverQuestionAtStartMax = absl::Seconds(5);
+
+bool MayTakeOver(const Transfer& last) {
+  return !last.unsupported && (last.read_unix_ms != 0 || !last.error.empty());
+}
+
+absl::Status AskCopyAtStart(Call& brief, const s3::StoreRule& rule, client::Cancellation& cancel) {
+  Lease record(brief.client, kTransferDirectory, rule.destination);
+  RETURN_IF_ERROR(record.Read(&brief.cancel));
+  if (!MayTakeOver(DecodeTransfer(record.content(), rule.id))) return absl::OkStatus();
+  return switchover::YieldIfReplaced(brief.client, rule.destination, brief.cancel, cancel);
+}
 
 }  // namespace
+
+void AskWhetherReplaced(client::Client& client) {
+  client::Cancellation never;
+  Call call{client, never, kTakeoverQuestionAtStartMax, {}};
+  RunBriefly(call, kTakeoverQuestionAtStartMax, [&](Call& brief) {
+    s3::RefreshReplaced(client, &brief.cancel).IgnoreError();
+    const auto rules = s3::LoadStoreRules(client, &brief.cancel);
+    std::vector<std::future<absl::Status>> answers;
+    for (const s3::StoreRule& rule : rules.value_or(std::vector<s3::StoreRule>())) {
+      answers.push_back(std::async(std::launch::async | std::launch::deferred,
+                                   [&, rule] { return AskCopyAtStart(brief, rule, never); }));
+    }
+    for (auto& answer : answers) answer.get().IgnoreError();
+  });
+}
 
 Sender::Sender(client::Client& client) : client_(client) {
   job_.Start({.name = "replication_settings", .interval = kPollMin, .first_delay = kPollMin},
@@ -50,6 +79,7 @@ Sender::~Sender() {
 JobResult Sender::Poll() {
   const SteadyTime begin = RealClock().SteadyNow();
   const absl::StatusOr<std::vector<s3::StoreRule>> rules = s3::LoadStoreRules(client_, &stop_);
+  if (rules.ok()) WatchRole(*rules);
   if (!rules.ok() || rules->empty()) {
     // All endpoints ask the one group that has the rules, and more groups mean more endpoints.
     const auto groups = client_.metadata().routing().Groups();
@@ -71,6 +101,14 @@ JobResult Sender::Poll() {
   return s3::ResultOfRecordJob(status, pause);
 }
 
+// A store that yields, at whichever endpoint, records that and then removes a rule.
+void Sender::WatchRole(const std::vector<s3::StoreRule>& rules) {
+  std::vector<uint64_t> ids;
+  ids.reserve(rules.size());
+  for (const s3::StoreRule& rule : rules) ids.push_back(rule.id);
+  if (ids != rule_ids_ && s3::RefreshReplaced(client_, &stop_).ok()) rule_ids_ = std::move(ids);
+}
+
 // An unreachable destination has its own findings, so errors only delay the next question.
 void Sender::WatchForTakeover(const std::string& destination, Peer& peer) {
   const SteadyTime now = RealClock().SteadyNow();
@@ -83,7 +121,7 @@ void Sender::WatchForTakeover(const std::string& destination, Peer& peer) {
   if (now < peer.next_question) return;
   try {
     peer.asking = std::async(std::launch::async, [this, destination] {
-      return switchover::YieldIfReplaced(client_, destination, stop_);
+      return switchover::YieldIfReplaced(client_, destination, stop_, stop_);
     });
   } catch (const std::system_error&) {  // out of threads
     peer.next_question = now + kTakeoverPoll;
@@ -99,8 +137,7 @@ absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest,
   }
   RETURN_IF_ERROR(peer.lease.Read());
   const Transfer last = DecodeTransfer(peer.lease.content(), rule.id);
-  if (!last.unsupported && (last.read_unix_ms != 0 || !last.error.empty()))
-    WatchForTakeover(rule.destination, peer);
+  if (MayTakeOver(last)) WatchForTakeover(rule.destination, peer);
   const absl::Duration age = RealClock().SteadyNow() - peer.attempted;
   // An interrupted transfer leaves the lease held.
   const bool is_held = peer.lease.content()["held"] == true;

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <future>
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -16,6 +19,10 @@
 #include "gateway/s3/model/replication_rules.h"
 
 namespace ballast::admin::standby {
+
+// Yields if a copy has taken over, so that a source that comes back serves nothing first. It waits only a few
+// seconds for copies that do not respond; the Sender keeps asking those. Call it before an endpoint starts.
+void AskWhetherReplaced(client::Client& client);
 
 // Sends the store's identities and bucket settings to the destinations of its rules for all buckets, whenever they have
 // changed. Every endpoint has one, and a Lease lets one at a time send. `client` outlives it.
@@ -42,13 +49,15 @@ class Sender {
   };
 
   JobResult Poll();
+  void WatchRole(const std::vector<s3::StoreRule>& rules);
   void WatchForTakeover(const std::string& destination, Peer& peer);
   absl::Status Serve(const s3::StoreRule& rule, const std::string& digest, Peer& peer);
   absl::Status Send(const s3::StoreRule& rule, const std::string& digest, Peer& peer);
 
   client::Client& client_;
   client::Cancellation stop_;
-  std::map<std::string, Peer> peers_;  // by destination; used only by job_
+  std::map<std::string, Peer> peers_;              // by destination; used only by job_
+  std::optional<std::vector<uint64_t>> rule_ids_;  // of the last poll; likewise
   Describer describer_{client_, stop_};
   PeriodicJob job_;
 };

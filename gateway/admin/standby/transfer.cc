@@ -83,6 +83,7 @@ struct SourceRecords {
   StoredIdentities identities;
   UnreadableIdentities lacking;
   std::vector<s3::Bucket> buckets;
+  std::vector<std::string> removed_keys;  // that an earlier source had too
 };
 
 absl::StatusOr<SourceRecords> ReadSourceRecords(client::Client& client,
@@ -116,6 +117,12 @@ absl::StatusOr<SourceRecords> ReadSourceRecords(client::Client& client,
   // A switch removes its key and then the key's entry, perhaps both since the keys were read.
   ASSIGN_OR_RETURN(const auto remaining, client::Records(client, "access_keys").List());
   std::erase_if(stored.keys, [&](const auto& key) { return !remaining.contains(key.first); });
+  for (const auto& [name, entry] : entries) {
+    const bool is_of_peer =
+        entry.state == Entry::State::kPromoted || entry.state == Entry::State::kShared;
+    if (name.kind == Kind::kKey && is_of_peer && !remaining.contains(name.name))
+      records.removed_keys.push_back(name.name);
+  }
   return records;
 }
 
@@ -279,7 +286,7 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   }
   RETURN_IF_ERROR(CompareIntegrations(client, *probe, result.warnings));
   ASSIGN_OR_RETURN(SourceRecords records, ReadSourceRecords(client, go_on, result.warnings));
-  auto& [stored, lacking, all_buckets] = records;
+  auto& [stored, lacking, all_buckets, removed_keys] = records;
   result.identities = RecordPathsOf(stored);
   RETURN_IF_ERROR(RemoveRefusedLdap(store, stored, result.warnings));
   std::set<EntryName> unreadable;
@@ -296,6 +303,7 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   absl::Status missing;
   std::vector<api::ReceiveSettingsRequest> pages =
       PlanPages(destination.SourceId(client.cluster().cluster_id()), stored, buckets, unreadable);
+  AddRemovedKeys(removed_keys, pages);
   if (probe->atomic()) NumberPages(pages);
   for (api::ReceiveSettingsRequest& page : pages) {
     RETURN_IF_ERROR(go_on());

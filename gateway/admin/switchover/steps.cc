@@ -13,6 +13,7 @@
 #include "gateway/admin/switchover/peer.h"
 #include "gateway/admin/switchover/unsent_settings.h"
 #include "gateway/admin/switchover/unsent_writes.h"
+#include "gateway/s3/model/replaced_store.h"
 #include "gateway/s3/model/replication_store.h"
 
 namespace ballast::admin::switchover {
@@ -269,13 +270,13 @@ absl::StatusOr<api::SwitchProgress> PromoteHere(Call& call, bool dry_run) {
 }
 
 absl::Status YieldIfReplaced(client::Client& client, const std::string& destination,
-                             client::Cancellation& cancel) {
+                             client::Cancellation& patience, client::Cancellation& cancel) {
   // First, so that a late response cannot undo a return.
-  ASSIGN_OR_RETURN(const Record record, ReadRecord(client, &cancel));
+  ASSIGN_OR_RETURN(const Record record, ReadRecord(client, &patience));
   if (!HoldsWrites(record)) return absl::OkStatus();
   Call call{client, cancel, kYieldTimeout, {}};
-  ASSIGN_OR_RETURN(const s3::Destination opened, s3::Destinations(client).Open(destination));
-  ASSIGN_OR_RETURN(const api::SwitchState other, Peer(opened, cancel).State(/*brief=*/true));
+  ASSIGN_OR_RETURN(const s3::Destination opened, s3::Destinations(client).Unseal(destination));
+  ASSIGN_OR_RETURN(const api::SwitchState other, Peer(opened, patience).State(/*brief=*/true));
   if (!HasReplaced(other, call.cluster_id())) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto rule, ReadRule(call, destination));
   if (!rule.has_value()) return absl::OkStatus();
@@ -287,7 +288,7 @@ absl::Status YieldIfReplaced(client::Client& client, const std::string& destinat
   if (record.command() == kReturn) request.set_command(kReturn);
   RETURN_IF_ERROR(RunStep(call, request, DiscardProgress));
   LogWarning("replication.replaced", {{"destination", destination}});
-  return absl::OkStatus();
+  return s3::RefreshReplaced(client, &cancel);
 }
 
 absl::Status OpenAfterPromotion(Call& call) {

@@ -19,9 +19,10 @@ absl::Status RunStep(Call& call, const StepRequest& request, Report report);
 // PromoteCopy, with its response as progress.
 absl::StatusOr<api::SwitchProgress> PromoteHere(Call& call, bool dry_run);
 
-// Stops accepting writes if the destination has taken over from this store.
+// Stops accepting writes if the destination has taken over from this store. `patience` ends only the
+// question, and `cancel` what follows from its answer.
 absl::Status YieldIfReplaced(client::Client& client, const std::string& destination,
-                             client::Cancellation& cancel);
+                             client::Cancellation& patience, client::Cancellation& cancel);
 
 // Lifts the fence that a finished switch or a takeover elsewhere has left.
 absl::Status OpenAfterPromotion(Call& call);

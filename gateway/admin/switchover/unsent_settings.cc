@@ -127,14 +127,21 @@ absl::StatusOr<CopySettings> ReadCopySettings(Call& call, Peer& peer) {
 }
 
 // The time of a bucket's record says nothing, because removing the rule rewrites it.
-absl::StatusOr<SourceSettings> ReadSourceSettings(Call& call, uint64_t sent_unix_ms) {
+absl::StatusOr<SourceSettings> ReadSourceSettings(Call& call, const CopySettings& copy,
+                                                  uint64_t sent_unix_ms) {
   ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
   ASSIGN_OR_RETURN(const standby::Entries entries, standby::ReadEntries(call.client));
   ASSIGN_OR_RETURN(const auto digests, ReadDigests(call, stored));
-  const standby::Entries offered = standby::PlanDemotion(stored, entries);
+  const standby::Entries offered = standby::PlanDemotion(stored, entries, call.access_key_id);
   SourceSettings source;
-  for (const auto& [name, values] : digests)
-    source[name] = {values, name.kind == Kind::kBucket || offered.contains(name)};
+  for (const auto& [name, values] : digests) {
+    const auto entry = offered.find(name);
+    // An unrestricted key that never reached the copy stays as it is.
+    const bool is_replaced =
+        entry != offered.end() &&
+        (!entry->second.is_own() || (entry->second.follows && copy.contains(name)));
+    source[name] = {values, name.kind == Kind::kBucket || is_replaced};
+  }
   const std::pair<Kind, absl::string_view> directories[] = {
       {Kind::kPolicy, client::kNamedPolicyDirectory},
       {Kind::kGroup, client::kUserGroupDirectory},
@@ -207,8 +214,8 @@ absl::Status ReportSettings(Call& call, Report report) {
 absl::Status CheckUnsentSettings(Call& call, Peer& peer, const std::string& destination,
                                  const api::SwitchRule& rule, Report report) {
   ASSIGN_OR_RETURN(const standby::Transfer last, ReadLastTransfer(call, destination));
-  ASSIGN_OR_RETURN(const SourceSettings source, ReadSourceSettings(call, last.read_unix_ms));
   ASSIGN_OR_RETURN(CopySettings copy, ReadCopySettings(call, peer));
+  ASSIGN_OR_RETURN(const SourceSettings source, ReadSourceSettings(call, copy, last.read_unix_ms));
   for (const std::string& bucket : rule.excluded_buckets()) copy.erase({Kind::kBucket, bucket});
   for (const std::string& bucket : rule.unstarted_buckets()) copy.erase({Kind::kBucket, bucket});
   size_t refused = 0;

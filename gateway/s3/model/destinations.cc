@@ -10,11 +10,13 @@
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
 #include "common/types/history.h"
+#include "gateway/s3/model/unconfirmed_copy.h"
 
 namespace ballast::s3 {
 
 Destinations::Destinations(client::Client& client)
-    : records_(client, {.prefix = kDestinationsPrefix,
+    : client_(client),
+      records_(client, {.prefix = kDestinationsPrefix,
                         .noun = "destination",
                         .count_max = kCountMax,
                         .replace_hint = "change it with 'ballast destination set'",
@@ -42,6 +44,12 @@ absl::Status Destinations::Store(const Destination& destination) {
     absl::StrAppend(&record.secrets, "\n", destination.proxy_credentials);
   }
   return records_.Store(destination.name, record, destination.generation);
+}
+
+absl::StatusOr<Destination> Destinations::Open(const std::string& name) {
+  ASSIGN_OR_RETURN(Destination destination, Unseal(name));
+  RETURN_IF_ERROR(CheckConfirmed(client_));
+  return destination;
 }
 
 absl::StatusOr<Destination> Destinations::Read(const std::string& name, bool with_secret) {

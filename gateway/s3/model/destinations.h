@@ -25,7 +25,7 @@ struct Destination {
   // SSE-S3 objects may be sent over plain HTTP, and without encryption to a store that has none.
   bool allow_plaintext = false;
   bool from_mc = false;  // was created for one target by set-remote-target, and is removed with it
-  std::string secret = "";             // set only by Destinations::Open
+  std::string secret = "";             // set only by Open and Unseal
   uint64_t generation = 0;             // of the record; changes with any field
   std::string proxy = "";              // http[s]://HOST[:PORT]; empty: none
   std::string proxy_credentials = "";  // USER:PASSWORD; set like `secret`
@@ -51,15 +51,19 @@ class Destinations {
   absl::Status Store(const Destination& destination);
   // Sorted.
   absl::StatusOr<std::vector<std::string>> Names() { return records_.Names(); }
-  // Without its secret. These three fail with OBJECT_NOT_FOUND if there is no such destination.
+  // Without its secret. These four fail with OBJECT_NOT_FOUND if there is no such destination.
   absl::StatusOr<Destination> Describe(const std::string& name) { return Read(name, false); }
-  absl::StatusOr<Destination> Open(const std::string& name) { return Read(name, true); }
+  // Whatever is sent to a destination needs this, so it also fails as CheckConfirmed does.
+  absl::StatusOr<Destination> Open(const std::string& name);
+  // With its secret, but only to edit the record, or to ask the destination without changing it.
+  absl::StatusOr<Destination> Unseal(const std::string& name) { return Read(name, true); }
   absl::Status Remove(const std::string& name) { return records_.Remove(name); }
   absl::Status SealAll() { return records_.SealAll(); }
 
  private:
   absl::StatusOr<Destination> Read(const std::string& name, bool with_secret);
 
+  client::Client& client_;
   SealedRecords records_;
 };
 

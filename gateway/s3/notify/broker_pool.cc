@@ -12,6 +12,7 @@
 #include "gateway/s3/model/broker_targets.h"
 #include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/model/notification_rules.h"
+#include "gateway/s3/model/unconfirmed_copy.h"
 #include "gateway/s3/notify/delivery_round.h"
 #include "gateway/s3/notify/event_record.h"
 
@@ -35,6 +36,7 @@ absl::StatusOr<std::shared_ptr<const BrokerPool::Configuration>> BrokerPool::Rea
 
 absl::StatusOr<BrokerPool::Connection> BrokerPool::Take(const std::string& target,
                                                         client::Cancellation& stop) {
+  RETURN_IF_ERROR(CheckConfirmed(client_, &stop));
   ASSIGN_OR_RETURN(const auto current, ReadConfiguration(stop));
   const std::string entry = EntryOfEventTarget(target);
   if (!current->entries.contains(entry)) {

@@ -11,6 +11,7 @@
 #include "common/types/error.h"
 #include "common/types/events.h"
 #include "gateway/s3/model/event_targets.h"
+#include "gateway/s3/model/unconfirmed_copy.h"
 #include "gateway/s3/notify/acknowledge.h"
 #include "gateway/s3/notify/broker_worker.h"
 #include "gateway/s3/notify/delivery_round.h"
@@ -83,7 +84,10 @@ absl::Status Notifier::StartWorkers(GroupId group) {
   request.set_qualified(true);
   const auto response = client_.metadata().Ask<v1::GetEventBacklogResponse>(
       client::Target(group), request, EventCallControl(&stop_));
-  if (!response.ok()) return response.status();
+  if (!response.ok() || response->backlogs().empty()) return response.status();
+  if (absl::Status confirmed = CheckConfirmed(client_, &stop_); !confirmed.ok()) {
+    return absl::IsFailedPrecondition(confirmed) ? absl::OkStatus() : confirmed;
+  }
   for (const auto& backlog : response->backlogs()) {
     if (IsBrokerTarget(TargetOfQueue(backlog.target()))) {
       for (uint32_t slice = 0; slice < kEventSlices; ++slice) {

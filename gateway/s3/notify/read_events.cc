@@ -16,6 +16,7 @@
 #include "gateway/s3/api/request_context.h"
 #include "gateway/s3/model/event_targets.h"
 #include "gateway/s3/model/notification_rules.h"
+#include "gateway/s3/model/unconfirmed_copy.h"
 #include "gateway/s3/notify/acknowledge.h"
 #include "gateway/s3/notify/event_record.h"
 #include "gateway/s3/notify/webhook_sender.h"
@@ -114,6 +115,7 @@ ReadQueue::Sink ReadEvents::DeliveryTo(const std::string& target) {
     const absl::StatusOr<Webhook> webhook = notifier_.OpenWebhook(target);
     if (absl::IsNotFound(webhook.status())) events.clear();
     RETURN_IF_ERROR(webhook.status());
+    RETURN_IF_ERROR(CheckConfirmed(client_, &stop));
     // Under different keys, the reads of one object are posted concurrently.
     std::vector<v1::Event> posts;
     for (const v1::Event* event : NumberEvents(events)) {

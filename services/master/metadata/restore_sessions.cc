@@ -22,7 +22,7 @@ v1::master_log::ImageRecord NewRestoreRecord(uint64_t generation, absl::Time now
   object.set_generation(generation);
   object.set_modified_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(now)));
   object.set_is_inline(true);
-  object.set_inline_data(RestoreRecordText(now));
+  object.set_inline_data(RestoreRecordText(now, /*unconfirmed=*/true));
   object.set_size_bytes(object.inline_data().size());
   object.set_crc32c(ComputeCrc32c(object.inline_data()).value);
   return record;

@@ -169,7 +169,8 @@ class IdentitiesTest(AdminCase):
         self.assertEqual(
             {name for name, action in actions.items() if not action},
             {"AddDisk", "Backup", "ChangeMember", "Invite", "IssueCredentials", "JoinGroup", "ResetRecord",
-             "RotateKeys", "Secure", "ReturnFromCopy", "RunSwitchStep", "SwitchToCopy", "TakeOver", "ConfirmClock"},
+             "RotateKeys", "Secure", "ReturnFromCopy", "RunSwitchStep", "SwitchToCopy", "TakeOver", "ConfirmClock",
+             "ConfirmCopy"},
         )
         self.assertEqual(actions.pop("CreateBucket"), "s3:CreateBucket")  # judged once the request has been read
         for number, allowed in enumerate(("admin:*", "kms:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):

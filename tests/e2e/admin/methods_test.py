@@ -168,6 +168,8 @@ def scenario(disk, public_key):
         ("ResetRecord", {"key": ".ballast/s3/buckets/files"}, "FAILED_PRECONDITION"),
         ("GetClock", {}),
         ("ConfirmClock", {"unix_ms": 1}, "FAILED_PRECONDITION"),
+        ("ConfirmCopy", {}),
+        ("RecordOrigin", {"source": "other", "entries": [{"name": "user bob", "digests": '{"exists": ""}'}]}),
         ("RotateEncryption", {}),
         ("GetEncryption", {}),
         ("ListKmsKeys", {}),

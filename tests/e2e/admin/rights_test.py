@@ -51,6 +51,7 @@ CLIENT = {
 ADMINISTRATOR_ONLY = {
     "ResetRecord",
     "ConfirmClock",
+    "ConfirmCopy",
     "Backup",
     "ExportIdentities",
     "Trace",

@@ -155,10 +155,12 @@ class JoinedTest(RotationCase):
         records = {name: b.output("ballast", "get", name, "-")
                    for name in b.output("ballast", "ls", ".ballast/").splitlines()}
         sealed = {name: text for name, text in records.items() if "sealed_secret" in text}
-        self.assertEqual({name.rsplit("/", 1)[1] for name in sealed}, {ACCESS_KEY, "later", "hook", "far", "sso"})
+        origins = {name for name in sealed if name.startswith(".ballast/s3/origins/")}
+        self.assertEqual({name.rsplit("/", 1)[1] for name in sealed.keys() - origins},
+                         {ACCESS_KEY, "later", "hook", "far", "sso"})
         for name, text in sealed.items():
             self.assertIsNone(keys.unseal_record(self.old_key, name, text), name)
-            self.assertIn(b"secret-of-", keys.unseal_record(new_key, name, text), name)
+            self.assertIn(b"option" if name in origins else b"secret-of-", keys.unseal_record(new_key, name, text), name)
         self.assertEqual(a.query("encryption", "status")["master_key"]["source"], "key_file")
         put_encrypted(b, "after")
         self.assertEqual([read(c, "before"), read(c, "after")], ["before", "after"])

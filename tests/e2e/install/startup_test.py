@@ -151,6 +151,23 @@ class StartupTest(StoreCase):
         self.start(BALLASTD, "d", "--access-key", "fresh", "--secret-key", "fresh-secret")
         self.assertEqual(self.s3("fresh", "fresh-secret").list_buckets()["Buckets"], [])
 
+    def test_a_restart_with_the_same_options_undoes_no_revocation(self):
+        (self.scratch / "store.yaml").write_text("users: [{name: app, secret: app-secret, policies: [readwrite]}]")
+        command = (BALLASTD, "d", "--access-key", "admin", "--secret-key", "leaked-secret", "--provision", "store.yaml")
+        self.start(*command)
+        self.call("ballast", "key", "set", "admin", "--secret", "the-new-secret")
+        self.call("ballast", "user", "remove", "app")
+        self.stop()
+        greeting = self.start(*command)
+        self.s3("admin", "the-new-secret").list_buckets()
+        self.assertRaisesRegex(ClientError, "SignatureDoesNotMatch", self.s3("admin", "leaked-secret").list_buckets)
+        self.assertRaisesRegex(ClientError, "InvalidAccessKeyId", self.s3("app", "app-secret").list_buckets)
+        self.assertIn("user 'app' was removed", greeting)
+        self.call("ballast", "key", "remove", "admin")
+        self.stop()
+        self.assertIn("all access keys were removed", self.start(*command))
+        self.assertRaisesRegex(ClientError, "InvalidAccessKeyId", self.s3("admin", "leaked-secret").list_buckets)
+
     def mode(self, name):
         return stat.S_IMODE((self.scratch / name).stat().st_mode)
 

@@ -99,7 +99,7 @@ class IdentitiesTest(DisksCase):
         self.assertEqual(self.all_rights(self.s3), wanted)
         self.assertEqual(self.assert_nothing_left()["identities_copied"], 0)
         self.environment.update(BALLAST_SOURCE_KEY="inherits", BALLAST_SOURCE_SECRET="inherits-secret")
-        self.assertIn("admin:ExportIAM", self.notes(self.run_import())["users, access keys and policies"])
+        self.assertIn("admin:ExportIAM", str(self.run_import(status=1)["failures"]))
 
     def test_encrypted_identity_files_need_the_root_password(self):
         self.start_minio("disk")

@@ -54,6 +54,7 @@ class BrokerBacklogTest(SwitchCase):
         self.call("ballast", "restore", "store.backup", "data")
         kafka.start()
         self.run_ballastd(*self.server("data"), **variables)
+        self.call("ballast", "confirm-copy")
         self.wait_until(lambda: "backlog  none" in self.call("ballast", "webhook", "list"), "the delivery")
         self.assertEqual({message.key for message in kafka.messages("events")},
                          {f"files/{one['Key']}" for one in self.client().list_objects_v2(Bucket="files")["Contents"]})

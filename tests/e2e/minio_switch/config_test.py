@@ -103,6 +103,7 @@ class ConfigTest(ConfigCase):
             shutil.rmtree(self.scratch / "data" / name)
         self.call("ballast", "restore", "store.backup", "data")
         self.run_ballastd(*self.command)
+        self.call("ballast", "confirm-copy")
         self.assert_in_force()
 
     def test_undelivered_entries_and_events_outlast_a_restart_and_a_disabled_webhook(self):

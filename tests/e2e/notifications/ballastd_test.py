@@ -43,6 +43,7 @@ class BallastdTest(DiskCase):
         self.call("ballast", "restore", "store.backup", disk)
         receiver.bodies.clear()
         self.run_on(disk)
+        self.call("ballast", "confirm-copy")
         self.assertEqual({key: one["size"] for key, one in objects(20).items()}, sizes)
         self.put("0", b"after the restore")
         self.assertGreater(objects(21)["0"]["sequencer"], lost)

@@ -229,6 +229,7 @@ class RecoveryTest(WholeStoreCase):
         home.kill()
         home.run("restore", "--force", "backup", "disk")
         home.start()
+        home.run("confirm-copy")
         home.wait()
         self.assertEqual(self.contents(copy), saved)
         poll_until(lambda: self.admin(copy, "GetUser", name="later")["disabled"], 30, "the copy follows the restore")

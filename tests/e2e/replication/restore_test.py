@@ -47,6 +47,8 @@ class RoundTripTest(RestoreCase):
         history = "versions" in copy.features and copy.entries(prefix + "history")
         for key in ("open", "deleted"):
             new.s3.put_object(Bucket="site", Key=key, Body=b"again")
+        self.assertIn("confirm-copy", new.run(*report["resume_command"].split()[1:], status=1))
+        new.run("confirm-copy")
         new.run(*report["resume_command"].split()[1:])
         new.s3.delete_object(Bucket="site", Key="private")
         new.wait()
@@ -143,6 +145,7 @@ class RoundTripTest(RestoreCase):
         self.assertEqual(self.admin(new, "ListOpenIdProviders"), self.admin(source, "ListOpenIdProviders"))
         self.assertEqual(self.rights(new, source.keys[0], "site", source.keys[1]), "write")
         new.s3.put_object(Bucket="site", Key="later")
+        new.run("confirm-copy")
         self.assertEqual([key for _, key in receiver.summary(1)], ["later"])
 
     @full_only

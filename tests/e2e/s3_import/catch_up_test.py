@@ -57,10 +57,9 @@ class CatchUpTest(ImportCase):
         for _ in range(2):
             self.assertEqual(self.notes(self.run_import("alices")), {})
         self.alice.put_bucket_acl(Bucket="alices", ACL="private")
-        self.assertIn("WRITE for bob; --force-settings", self.notes(self.run_import("alices"))["ACL"])
-        self.run_import("alices", "--force-settings", "--dry-run")
+        self.run_import("alices", "--dry-run")
         self.bob.put_object(Bucket="alices", Key="early")
-        self.assertEqual(self.notes(self.run_import("alices", "--force-settings")), {})
+        self.assertEqual(self.notes(self.run_import("alices")), {})
         self.assert_refused("AccessDenied", self.bob.put_object, Bucket="alices", Key="late")
 
     def check_public_bucket(self):
@@ -68,8 +67,7 @@ class CatchUpTest(ImportCase):
         self.old.put_object(Bucket="site", Key="page")
         self.run_import("site")
         self.old.put_bucket_acl(Bucket="site", ACL="private")
-        self.assertIn("ACL", self.notes(self.run_import("site")))
-        self.assertEqual(self.notes(self.run_import("site", "--force-settings")), {})
+        self.assertEqual(self.notes(self.run_import("site")), {})
         self.assertEqual([http_status(self.url, path) for path in ("/site", "/site/page")], [403, 403])
 
     def check_object_grants(self):

@@ -51,10 +51,10 @@ class IdentitiesTest(ImportCase):
                          {"policy refused", "group staff", f"user {USERS[-1]}", f"key {USERS[-1]}"})
         self.assertEqual(self.users(), set(USERS[:-1]))
         self.s3(USERS[-2], f"{USERS[-2]}-secret").create_bucket(Bucket="theirs")
-        # As if the import had been killed between the users and their keys.
         self.call("ballast", "key", "remove", USERS[0])
-        self.assertEqual(self.import_with(200, export)["identities_copied"], 1)
-        self.s3(USERS[0], f"{USERS[0]}-secret").head_bucket(Bucket="theirs")
+        report = self.import_with(200, export)
+        self.assertEqual(report["identities_copied"], 0)
+        self.assertIn("removed here", self.notes(report)[f"key {USERS[0]}"])
 
 
 if __name__ == "__main__":

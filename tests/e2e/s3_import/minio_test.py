@@ -95,6 +95,37 @@ class MinioImportTest(ImportCase):
         self.assertEqual(self.new.head_object(Bucket="data", Key="private")["ServerSideEncryption"], "aws:kms")
         self.assertEqual(self.notes(self.assert_nothing_left()), self.notes(report))
 
+    def test_a_repeated_import_follows_what_minio_has_revoked(self):
+        self.mc("anonymous", "set", "download", "m/data")
+        self.mc("ilm", "rule", "add", "--expire-days", "1", "m/data")
+        self.mc("mb", "m/dropped")
+        self.mc("anonymous", "set", "download", "m/dropped")
+        users = ("removed", "disabled", "stays")
+        for user in users:
+            self.mc("admin", "user", "add", "m", user, f"{user}-secret")
+            self.mc("admin", "policy", "attach", "m", "readwrite", "--user", user)
+        self.run_import()
+        self.assertEqual(http_status(self.url, "/data"), 200)
+
+        self.mc("anonymous", "set", "none", "m/data")
+        self.old.delete_bucket_lifecycle(Bucket="data")
+        self.mc("rb", "m/dropped")
+        self.mc("admin", "user", "remove", "m", "removed")
+        self.mc("admin", "user", "disable", "m", "disabled")
+        self.old.put_object(Bucket="data", Key="new", Body=b"private")
+        # Under another name it is another source, and the settings are the destination's own.
+        self.assertIn("policy allows", str(self.run_import("data", source=self.source_url.replace(
+            "https://127.0.0.1:", "https://127.0.0.1:0"), status=1)["failures"]))
+        self.assert_refused("NoSuchKey", self.new.get_object, Bucket="data", Key="new")
+
+        self.run_import("--prune", "--refresh-tags")
+        self.assertEqual([http_status(self.url, path) for path in ("/data/new", "/dropped")], [403, 403])
+        self.assert_refused("NoSuchLifecycleConfiguration", self.new.get_bucket_lifecycle_configuration, Bucket="data")
+        self.s3("stays", "stays-secret").head_object(Bucket="data", Key="new")
+        for user in users[:2]:
+            self.assert_refused("InvalidAccessKeyId", self.s3(user, f"{user}-secret").list_buckets)
+        self.assertEqual(self.assert_nothing_left()["identities_copied"], 0)
+
     def test_copies_encrypted_objects_except_those_of_customer_keys(self):
         old = self.old
         set_versioning(old, "data", "Enabled")

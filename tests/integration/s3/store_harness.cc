@@ -159,6 +159,7 @@ void TestStore::Start() {
   options.http.port = state.first_port;
   options.http.threads = 2;
   if (state.options.configure != nullptr) state.options.configure(options);
+  admin::standby::AskWhetherReplaced(client());
   state.endpoint = OrThrow(s3::Endpoint::Start(options, client()));
   const std::vector<std::string> controllers = state.store->controllers_from_here();
   state.services->Start(client(), controllers, endpoint(), /*http=*/true);

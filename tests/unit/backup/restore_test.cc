@@ -193,8 +193,8 @@ TEST_F(RestoreTest, BeginsANewEpochOfSessions) {
   const auto* const record =
       masters.FindShard(ShardId(0))->objects().Find(".ballast/start/restore");
   ASSERT_NE(record, nullptr);
-  const std::string expected =
-      absl::StrCat(R"({"session_epoch":")", absl::ToUnixMicros(kTaken), R"("})");
+  const std::string expected = absl::StrCat(R"({"session_epoch":")", absl::ToUnixMicros(kTaken),
+                                            R"(","unconfirmed":"true"})");
   EXPECT_EQ(record->size_bytes(), expected.size());
   EXPECT_EQ(record->crc32c().value, ComputeCrc32c(expected).value);
 }

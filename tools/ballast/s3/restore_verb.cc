@@ -137,7 +137,9 @@ absl::Status PrintResult(client::Command& command, const RestoreJob& job, const 
     absl::StrAppend(
         &text, "This is the state of the copy, without sessions; ", kRevivedAccessWarning, "\n",
         "This store has its own sealing key; save it: ballast sealing-key export FILE\n",
-        "If the source is gone for good, continue its copy: ", plan.resume_command, "\n");
+        "It sends no events and no replicas until you run: ", kConfirmCopyCommand, "\n",
+        "If the source is gone for good, do that and continue its copy: ", plan.resume_command,
+        "\n");
   }
   return client::PrintEither(command, client::RecordText(json), text);
 }

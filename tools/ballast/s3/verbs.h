@@ -31,6 +31,7 @@ void AddEncryptionVerbs(client::Verbs& verbs);
 void AddImportVerb(client::Verbs& verbs);
 void AddRestoreCopyVerb(client::Verbs& verbs);
 void AddClockVerb(client::Verbs& verbs);
+void AddConfirmCopyVerb(client::Verbs& verbs);
 void AddTraceVerb(client::Verbs& verbs);
 
 }  // namespace ballast::s3

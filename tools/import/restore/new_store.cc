@@ -99,7 +99,7 @@ absl::Status InheritDestinations(const RestoreJob& job) {
   const std::string& source = job.source.description.cluster_id();
   ASSIGN_OR_RETURN(const std::vector<std::string> names, destinations.Names());
   for (const std::string& name : names) {
-    absl::StatusOr<s3::Destination> destination = destinations.Open(name);
+    absl::StatusOr<s3::Destination> destination = destinations.Unseal(name);
     if (absl::IsDataLoss(destination.status())) continue;
     RETURN_IF_ERROR(destination.status());
     if (absl::c_linear_search(destination->predecessors, source)) continue;
@@ -239,12 +239,13 @@ absl::Status NewStore::Finish(const StorePlan& plan, Tally& tally) {
     }
     return absl::OkStatus();
   };
+  // Before the rules, which name the source's event targets.
+  RETURN_IF_ERROR(client::EndAllSessions(job_.client, /*is_copy=*/true));
   RETURN_IF_ERROR(store(RecordStep::kRestrictions));
   RETURN_IF_ERROR(CreateClosedPolicies(job_, plan));
   RETURN_IF_ERROR(store(RecordStep::kPolicies));
   for (const BucketPlan& bucket : plan.buckets) RETURN_IF_ERROR(ApplySettings(bucket, tally));
   RETURN_IF_ERROR(InheritDestinations(job_));
-  RETURN_IF_ERROR(client::EndAllSessions(job_.client));
   client::CacheAge::AwaitExpiry();  // every endpoint has the Denies before a key works
   RETURN_IF_ERROR(store(RecordStep::kAdmissions));
   return Record(Stage::kDone);

@@ -235,7 +235,7 @@ class Survey {
   // No method returns these secrets.
   void AskAboutLocalRecords() {
     const auto webhook = s3::Webhooks(store_.client()).Open(kPeerName);
-    const auto destination = s3::Destinations(store_.client()).Open(kPeerName);
+    const auto destination = s3::Destinations(store_.client()).Unseal(kPeerName);
     const auto provider = s3::oidc::ProviderStore(store_.client()).Read(kPeerName);
     const Headers secrets = {
         {"webhook", webhook.ok() ? webhook->token : webhook.status().ToString()},
@@ -259,6 +259,39 @@ class Survey {
 }  // namespace
 
 Answers Ask(TestStore& store, const Callers& callers) { return Survey(store, callers).Run(); }
+
+Answers AskDecisions(TestStore& store, const Callers& callers, const Names& buckets) {
+  Answers answers;
+  ExpireCaches();
+  for (const auto& [name, given] : callers) {
+    Actor actor = given.At(store);
+    actor.expires_caches = false;
+    const auto note = [&, &caller = name](const std::string& question, std::string answer) {
+      answers[{Topic::kEverywhere, absl::StrCat(question, " by ", caller)}] = std::move(answer);
+    };
+    note("GetSettings", Outcome(actor.Admin("GetSettings")));
+    for (const std::string& bucket : buckets) {
+      const std::string path = "/" + bucket;
+      note("GET " + path, Outcome(actor.Get(path + "?max-keys=1")));
+      note("PUT " + path + "/b/new", Attempt(actor, "PUT", path + "/b/new"));
+      for (const std::string& key : {kKeys.front(), std::string(kLateKey)}) {
+        const std::string object = absl::StrCat(path, "/", key);
+        note("HEAD " + object, Outcome(actor.Head(object)));
+      }
+    }
+  }
+  return answers;
+}
+
+std::string Widenings(const Answers& before, const Answers& after) {
+  Names lines;
+  for (const auto& [question, answer] : after) {
+    if (answer == "allowed" && before.at(question) != answer)
+      lines.push_back(absl::StrCat(question.second, ": ", before.at(question), " -> allowed"));
+  }
+  lines.resize(std::min(lines.size(), kShownDifferencesMax));
+  return absl::StrJoin(lines, "\n");
+}
 
 std::string Differences(const Answers& before, const Answers& after,
                         const std::set<Topic>& ignored) {

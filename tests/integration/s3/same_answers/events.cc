@@ -159,9 +159,10 @@ void RestoreFromCopy(TestStore& source, TestStore& copy, TestStore& empty) {
   ExpireCaches();
 }
 
-std::string Import(TestStore& source, TestStore& destination) {
+std::string Import(TestStore& source, TestStore& destination, bool is_last) {
   namespace importer = s3::importer;
-  const importer::ImportOptions options{.parallel = 4, .object_acls = true};
+  const importer::ImportOptions options{
+      .parallel = 4, .prune = is_last, .refresh_tags = is_last, .object_acls = true};
   const client::Cancellation cancel;
   const importer::StoreOptions source_options = ImportOptionsOf(source, /*is_source=*/true);
   importer::RemoteStore from(source_options, options.retries, cancel);
@@ -179,13 +180,15 @@ std::string Import(TestStore& source, TestStore& destination) {
     return parsed.ok() ? admin::FromError(error) : parsed;
   };
   importer::Report report(/*dry_run=*/false);
-  const importer::StoreJob job{options, from, to, report, cancel, call};
+  importer::StoreJob job{options, from, to, report, cancel, call};
+  job.origin = source.url();
   importer::Selection selection;
   for (const std::string& bucket : kBuckets) selection[bucket] = {""};
-  selection[kLargeBucket] = {""};
+  if (source.Root().Head(absl::StrCat("/", kLargeBucket)).ok()) selection[kLargeBucket] = {""};
   importer::ImportSourceIdentities(job, source_options);
   const absl::Status status = importer::ImportBuckets(job, selection);
   Require(status.ok() && report.complete(), report.Text());
+  ExpireCaches();
   return report.Text();
 }
 

@@ -23,8 +23,8 @@ void RevokeAccess(TestStore& store, Rng& rng);
 // Fills an empty store from what `copy` serves by S3. Of the source it takes only the sealing key.
 void RestoreFromCopy(TestStore& source, TestStore& copy, TestStore& empty);
 
-// Returns the report.
-std::string Import(TestStore& source, TestStore& destination);
+// Returns the report. `is_last`: with the options that the manual gives for the last run.
+std::string Import(TestStore& source, TestStore& destination, bool is_last = false);
 // The same for other buckets, without the users. The report may have failures.
 std::string ImportObjects(TestStore& source, TestStore& destination,
                           const std::vector<std::string>& buckets);

@@ -17,6 +17,7 @@
 #include "gateway/s3/model/auto_encryption.h"
 #include "gateway/s3/model/copy_sources.h"
 #include "gateway/s3/model/named_keys.h"
+#include "gateway/s3/model/origins.h"
 #include "gateway/s3/model/plaintext_scan.h"
 #include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/model/unbucketed_objects.h"
@@ -79,6 +80,8 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
   const size_t bytes = at_limits ? FullSize(*client::KindOfRecord(".ballast/start/step")) : 5000;
   standalone::StartRecord step{.name = "step", .fields = {{kUnknownField, RandomText(rng, bytes)}}};
   RequireOk(standalone::WriteStartRecord(store.client(), step));
+
+  RequireOk(s3::ChangeOrigin(store.client(), "import", {{"user alice", {{"disabled", ""}}}}));
 
   RequireOk(client::Records(store.client(), "s3/standby").Write("role", {{"revision", 1}}, 0));
 

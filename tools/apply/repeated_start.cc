@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/apply/repeated_start.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/base/status_macros.h"
+#include "gateway/admin/ldap/entries.h"
+#include "gateway/admin/methods/supplied_identities.h"
+#include "gateway/s3/model/interim_policy.h"
+#include "tools/apply/bucket_plan.h"
+
+namespace ballast::apply {
+namespace {
+
+using Identities = api::Identities;
+
+constexpr char kWholeEntry[] = "all";
+
+std::string FileEntry(absl::string_view kind, absl::string_view name) {
+  return absl::StrCat(kFileEntryPrefix, kind, " ", name);
+}
+
+std::string FileEntry(const api::AttachLdapPoliciesRequest& mapping) {
+  return FileEntry("mapping",
+                   admin::MappingName(mapping.user() + mapping.group(), mapping.has_group()));
+}
+
+std::string DigestOfRequest(const admin::Message& request) {
+  return s3::DigestOfValue(request.SerializeAsString());
+}
+
+bool AdmitsUsers(const api::PutIntegrationRequest& integration) {
+  return absl::StartsWith(integration.entry(), "identity_");
+}
+
+// They can open a bucket or delete its objects.
+s3::FieldDigests DigestBucket(const WantedBucket& bucket) {
+  s3::FieldDigests digests;
+  if (bucket.policy.has_value()) digests["policy"] = s3::DigestOfValue(bucket.policy->value);
+  if (bucket.owner.has_value()) digests["owner"] = s3::DigestOfValue(bucket.owner->value);
+  if (bucket.lifecycle.has_value())
+    digests["lifecycle"] = s3::DigestOfValue(bucket.lifecycle->value);
+  return digests;
+}
+
+template <typename Items, typename Predicate>
+void EraseItems(Items& items, Predicate is_erased) {
+  for (int i = items.size(); i-- > 0;) {
+    if (is_erased(items[i])) items.DeleteSubrange(i, 1);
+  }
+}
+
+class RepetitionFilter {
+ public:
+  RepetitionFilter(Document& document, const s3::StartOrigin& origin, BucketApi& api,
+                   const AdminCall& admin)
+      : document_(document), origin_(origin), api_(api), admin_(admin) {}
+
+  // Each kind follows those that can refer to it, except for the users, whom nothing brings back.
+  absl::Status Run() {
+    Identities& wanted = document_.identities;
+    if (wanted.ByteSizeLong() != 0) {
+      RETURN_IF_ERROR(admin_(api::ExportIdentitiesRequest(), exported_));
+      admin::SplitPrimaryKeys(exported_);
+      stored_ = admin::DigestIdentities(exported_);
+    }
+    EraseItems(*wanted.mutable_users(), [this](auto& user) { return !KeepsUser(user); });
+    EraseItems(*wanted.mutable_keys(), [this](auto& key) { return !KeepsKey(key); });
+    EraseItems(*wanted.mutable_groups(), [this](auto& group) { return !KeepsGroup(group); });
+    std::erase_if(document_.ldap_mappings, [this](const auto& one) { return !KeepsMapping(one); });
+    EraseItems(*wanted.mutable_policies(), [this](auto& policy) { return !KeepsPolicy(policy); });
+    std::erase_if(document_.integrations,
+                  [this](const auto& one) { return !KeepsIntegration(one); });
+    for (WantedBucket& bucket : document_.buckets) RETURN_IF_ERROR(FilterBucket(bucket));
+    return absl::OkStatus();
+  }
+
+ private:
+  void Warn(int line, absl::string_view subject, absl::string_view what) {
+    document_.warnings.push_back(
+        Located(document_.path, line,
+                absl::StrCat(subject, " ", what, "; 'ballast apply' applies the file again")));
+  }
+  void Warn(const std::string& kind, const std::string& name, absl::string_view what) {
+    const auto line = document_.lines.find({kind, name});
+    Warn(line == document_.lines.end() ? 1 : line->second, absl::StrCat(kind, " '", name, "'"),
+         what);
+  }
+
+  bool IsRemoved(const std::string& kind, const std::string& name) const {
+    return origin_.Knows(FileEntry(kind, name)) && !stored_.contains(absl::StrCat(kind, " ", name));
+  }
+  bool IsUnchanged(const std::string& kind, const std::string& name,
+                   const admin::Message& entry) const {
+    return absl::c_all_of(admin::DigestFields(entry), [&](const auto& field) {
+      return origin_.Repeats(FileEntry(kind, name), field.first, field.second);
+    });
+  }
+
+  void OmitRepeated(const std::string& kind, const std::string& name, admin::Message& entry) {
+    std::set<std::string> kept;
+    admin::OmitFields(entry, [&](const std::string& field, const std::string& digest) {
+      if (!origin_.Repeats(FileEntry(kind, name), field, digest)) return false;
+      const std::string holder = absl::StrCat(field == "secret" ? "key" : kind, " ", name);
+      if (!stored_.contains(holder)) {  // a user's primary key
+        kept.insert(field);
+        return true;
+      }
+      const std::string* const stored = s3::FindDigest(stored_, holder, field);
+      if (stored == nullptr ? digest.empty() : *stored == digest) return true;
+      // A secret that cannot be decrypted must be replaced. A group may have a Deny.
+      if (field == "secret" && stored == nullptr) return false;
+      if (field == "disabled" && !digest.empty() && kind != "group") return false;
+      kept.insert(field.substr(0, field.find(' ')));
+      return true;
+    });
+    if (!kept.empty())
+      Warn(kind, name, "was changed by hand, and keeps its " + absl::StrJoin(kept, ", "));
+  }
+
+  bool StaysRemoved(const std::string& kind, const std::string& name) {
+    Warn(kind, name, "was removed, and stays so");
+    return false;
+  }
+
+  void Need(const char* kind, const google::protobuf::RepeatedPtrField<std::string>& names) {
+    for (const std::string& name : names) needed_.emplace(kind, name);
+  }
+
+  bool KeepsUser(Identities::User& user) {
+    if (IsRemoved("user", user.name())) {
+      removed_users_.insert(user.name());
+      return StaysRemoved("user", user.name());
+    }
+    OmitRepeated("user", user.name(), user);
+    Need("policy", user.policies().names());
+    Need("group", user.groups().names());
+    return true;
+  }
+
+  bool KeepsKey(Identities::Key& key) {
+    if (IsRemoved("key", key.id())) return StaysRemoved("key", key.id());
+    if (removed_users_.contains(key.user())) {
+      Warn("key", key.id(), "is not created, because its user was removed");
+      return false;
+    }
+    OmitRepeated("key", key.id(), key);
+    return true;
+  }
+
+  bool KeepsGroup(Identities::Group& group) {
+    if (!IsRemoved("group", group.name())) {
+      OmitRepeated("group", group.name(), group);
+    } else if (IsUnchanged("group", group.name(), group) &&
+               !needed_.contains({"group", group.name()})) {
+      return StaysRemoved("group", group.name());
+    } else {
+      admin::OmitFields(group, [&](const std::string& field, const std::string& digest) {
+        return absl::StartsWith(field, "members ") &&
+               origin_.Repeats(FileEntry("group", group.name()), field, digest);
+      });
+    }
+    EraseItems(*group.mutable_members(),
+               [this](const std::string& user) { return removed_users_.contains(user); });
+    Need("policy", group.policies().names());
+    return true;
+  }
+
+  bool KeepsPolicy(Identities::Policy& policy) {
+    if (!IsUnchanged("policy", policy.name(), policy)) return true;
+    const auto stored = absl::c_find_if(
+        exported_.policies(), [&policy](const auto& one) { return one.name() == policy.name(); });
+    if (stored == exported_.policies().end()) {
+      api::GetNamedPolicyRequest get;
+      get.set_name(policy.name());
+      api::NamedPolicy built_in;
+      const bool is_same = admin_(get, built_in).ok() && built_in.policy() == policy.policy();
+      return is_same || needed_.contains({"policy", policy.name()}) ||
+             StaysRemoved("policy", policy.name());
+    }
+    if (admin::DigestFields(*stored) != admin::DigestFields(policy))
+      Warn("policy", policy.name(), "was changed by hand, and keeps its text");
+    policy = *stored;
+    return true;
+  }
+
+  bool KeepsMapping(const AtLine<api::AttachLdapPoliciesRequest>& wanted) {
+    api::AttachLdapPoliciesRequest request = wanted.value;
+    request.set_dry_run(true);
+    api::AttachLdapPoliciesResponse response;
+    if (origin_.Repeats(FileEntry(request), kWholeEntry, DigestOfRequest(wanted.value)) &&
+        admin_(request, response).ok()) {
+      if (response.attached().empty() && response.detached().empty()) return true;
+      Warn(wanted.line, "the DN", "was changed by hand, and keeps its policies");
+      return false;
+    }
+    Need("policy", request.attach());
+    return true;
+  }
+
+  bool KeepsIntegration(const AtLine<api::PutIntegrationRequest>& wanted) {
+    api::PutIntegrationRequest request = wanted.value;
+    request.set_dry_run(true);
+    request.set_skip_test(true);
+    api::PutIntegrationResponse response;
+    if (!origin_.Repeats(FileEntry("integration", request.entry()), kWholeEntry,
+                         DigestOfRequest(wanted.value)) ||
+        !admin_(request, response).ok() || response.changed_keys().empty()) {
+      return true;
+    }
+    Warn("integration", request.entry(), "was changed by hand, and stays so");
+    return false;
+  }
+
+  absl::Status FilterBucket(WantedBucket& bucket) {
+    if (bucket.owner.has_value() && removed_users_.contains(bucket.owner->value))
+      bucket.owner.reset();
+    std::set<std::string> repeated;
+    for (const auto& [field, digest] : DigestBucket(bucket)) {
+      if (origin_.Repeats(FileEntry("bucket", bucket.name), field, digest)) repeated.insert(field);
+    }
+    if (repeated.empty()) return absl::OkStatus();
+    Problems reported_later(document_.path);
+    ASSIGN_OR_RETURN(const BucketPlan plan, PlanBucket(bucket, api_, admin_, reported_later));
+    const bool exists = plan.steps.empty() || !plan.steps.front().setting.empty();
+    std::set<std::string> kept;
+    for (const BucketPlan::Step& step : plan.steps) {
+      const std::string field = step.setting == "anonymous" ? "policy" : step.setting;
+      if (repeated.contains(field) && (exists || field != "lifecycle")) kept.insert(field);
+    }
+    if (kept.empty()) return absl::OkStatus();
+    if (kept.contains("owner")) bucket.owner.reset();
+    if (kept.contains("lifecycle")) bucket.lifecycle.reset();
+    if (kept.contains("policy") && exists) {
+      bucket.policy.reset();
+      bucket.closes_acl = false;
+    } else if (kept.contains("policy")) {
+      bucket.policy->value = s3::Intersection(bucket.policy->value, "");
+    }
+    Warn("bucket", bucket.name,
+         exists ? "was changed by hand, and keeps its " + absl::StrJoin(kept, ", ")
+                : "was removed, and is created again without giving anybody access");
+    return absl::OkStatus();
+  }
+
+  Document& document_;
+  const s3::StartOrigin& origin_;
+  BucketApi& api_;
+  const AdminCall& admin_;
+  Identities exported_;
+  s3::Supplied stored_;  // its digests
+  std::set<std::string> removed_users_;
+  std::set<std::pair<std::string, std::string>> needed_;  // by a field that is applied
+};
+
+}  // namespace
+
+s3::Supplied DigestDocument(const Document& document) {
+  s3::Supplied supplied;
+  for (auto& [name, digests] : admin::DigestIdentities(document.identities))
+    supplied[kFileEntryPrefix + name] = std::move(digests);
+  for (const WantedBucket& bucket : document.buckets) {
+    if (s3::FieldDigests digests = DigestBucket(bucket); !digests.empty())
+      supplied[FileEntry("bucket", bucket.name)] = std::move(digests);
+  }
+  for (const auto& [mapping, line] : document.ldap_mappings)
+    supplied[FileEntry(mapping)] = {{kWholeEntry, DigestOfRequest(mapping)}};
+  for (const auto& [one, line] : document.integrations) {
+    if (AdmitsUsers(one))
+      supplied[FileEntry("integration", one.entry())] = {{kWholeEntry, DigestOfRequest(one)}};
+  }
+  return supplied;
+}
+
+absl::StatusOr<Document> WithoutRepetitions(Document document, const s3::StartOrigin& origin,
+                                            BucketApi& api, const AdminCall& admin) {
+  RETURN_IF_ERROR(RepetitionFilter(document, origin, api, admin).Run());
+  return document;
+}
+
+}  // namespace ballast::apply
