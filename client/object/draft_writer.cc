@@ -14,6 +14,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
 #include "common/env/process_memory.h"
+#include "common/types/compressed_chunk.h"
 #include "common/types/encryption_names.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -30,6 +31,31 @@ constexpr int kImpatientTries = 4;
 // Cleaning up must not keep anyone waiting: what is not aborted expires.
 constexpr RetryLimits kAbortLimits = {
     .total = absl::Seconds(5), .first_wait = absl::Milliseconds(50), .wait_max = absl::Seconds(1)};
+
+// For a smaller write, asking whether it fits would take a noticeable part of its time.
+constexpr uint64_t kCheckedBytesMin = MiB(32);
+
+// Whether the length may say nothing about the space. Of a stream, only the head is known.
+bool MayShrink(Source& source, absl::string_view head, const Cancellation& stop) {
+  const auto read = [&](uint64_t offset, char* out, size_t bytes) {
+    if (source.rereadable()) return source.ReadAt(offset, out, bytes, stop).status();
+    head.copy(out, bytes, offset);
+    return absl::OkStatus();
+  };
+  return LooksCompressible(source.rereadable() ? *source.size_bytes() : head.size(), read,
+                           /*samples_max=*/1)
+      .value_or(true);
+}
+
+// A declared length may be any number.
+uint64_t LeastDiskBytes(uint64_t size, uint32_t required_replicas,
+                        const v1::ChunkPlacement& first) {
+  size = std::min(size, UINT64_MAX / kFragmentsMax);
+  const v1::Stripe& stripe = first.stripe();
+  if (stripe.data_fragments() == 0) return size * required_replicas;
+  return std::min(size * required_replicas,
+                  size / stripe.data_fragments() * static_cast<uint64_t>(stripe.fragments_size()));
+}
 
 // Faults of ours, or of the whole set-up: another server would say the same.
 bool IsHopeless(const absl::Status& status) {
@@ -112,6 +138,14 @@ absl::Status DraftWriter::Begin() {
   request.set_accepts_spare(part_.upload_id == 0 && metadata_.CountWrite());
   const std::vector<std::string> avoid = health_.ToAvoid(RealClock().SteadyNow());
   request.mutable_avoid_server_ids()->Assign(avoid.begin(), avoid.end());
+  const bool checks_space = size.value_or(0) >= kCheckedBytesMin && part_.upload_id == 0;
+  bool may_shrink = false;
+  if (checks_space && put_.may_compress) {
+    absl::MutexLock lock(&source_mu_);
+    may_shrink = MayShrink(source_, head_, stop_);
+  }
+  // A refused placement ends undo windows already, but only a placement tells the redundancy.
+  if (checks_space && !may_shrink) RETURN_IF_ERROR(CheckFits(metadata_, *size, &stop_));
   ASSIGN_OR_RETURN(const auto response,
                    MutateWaitingForSpace<v1::BeginWriteResponse>(metadata_, request, Control()));
   draft_id_ = response.draft_id();
@@ -121,6 +155,10 @@ absl::Status DraftWriter::Begin() {
   master_checks_safety_ = response.checks_safety();
   compress_ = response.compress() && put_.may_compress;
   renew_every_ = absl::Milliseconds(std::max(response.expiry_ms(), 3u)) / 3;
+  if (checks_space && !(may_shrink && compress_) && !response.chunks().empty()) {
+    const uint64_t bytes = LeastDiskBytes(*size, required_replicas_, response.chunks(0));
+    if (may_shrink || bytes > *size) RETURN_IF_ERROR(CheckFits(metadata_, bytes, &stop_));
+  }
   absl::MutexLock lock(&mu_);
   placements_.assign(response.chunks().begin(), response.chunks().end());
   placed_without_ = avoid;

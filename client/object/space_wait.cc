@@ -3,7 +3,11 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "client/admin/disk_states.h"
+#include "common/base/byte_units.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
@@ -17,7 +21,50 @@ bool MayReclaimDespite(const absl::Status& failure) {
   return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure);
 }
 
+// Space that has just been freed is in no figure until the next two heartbeats.
+constexpr absl::Duration kFreedSpaceDelay = absl::Seconds(12);
+
+struct Space {
+  uint64_t capacity_bytes = 0;
+  uint64_t available_bytes = 0;
+};
+
+// Upper bounds. None unless every group responds and every disk has reported.
+std::optional<Space> MeasureSpace(MetadataClient& metadata, Cancellation* cancel) {
+  const auto groups = metadata.AskGroups<v1::ListServersResponse>(
+      v1::ListServersRequest(), {cancel, RetryLimits{.total = kReclaimCallTimeout}});
+  if (!groups.ok() || groups->empty()) return std::nullopt;
+  const auto& listed = groups->begin()->second.servers();
+  std::vector<v1::ServerStatus> servers(listed.begin(), listed.end());
+  for (auto other = std::next(groups->begin()); other != groups->end(); ++other)
+    AddDeletedBytes(other->second, servers);
+  Space space;
+  for (const v1::ServerStatus& server : servers) {
+    if (server.liveness() == v1::LIVENESS_DEAD) continue;
+    if (server.capacity_bytes() == 0) return std::nullopt;
+    space.capacity_bytes += server.capacity_bytes();
+    space.available_bytes += AvailableBytes(server);
+  }
+  return space.capacity_bytes == 0 ? std::nullopt : std::optional(space);
+}
+
 }  // namespace
+
+absl::Status CheckFits(MetadataClient& metadata, uint64_t disk_bytes, Cancellation* cancel) {
+  Pacer& pacer = metadata.environment().pacer;
+  const SteadyTime deadline = pacer.Now() + std::min(kFreedSpaceDelay, metadata.limits().total);
+  while (true) {
+    const std::optional<Space> space = MeasureSpace(metadata, cancel);
+    if (!space.has_value() || disk_bytes <= space->available_bytes) return absl::OkStatus();
+    if (disk_bytes > space->capacity_bytes || pacer.Now() >= deadline) {
+      return MakeError(
+          v1::REASON_NO_SPACE,
+          absl::StrCat("the object needs ", FormatBytes(disk_bytes), ", and the disks have ",
+                       FormatBytes(space->available_bytes), "; add disks or delete objects"));
+    }
+    pacer.Wait(kReclaimPause, cancel);
+  }
+}
 
 bool SpaceWait::ShouldRetry(const absl::Status& status) {
   const v1::Reason reason = ReasonOf(status);

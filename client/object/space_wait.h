@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "absl/status/status.h"
@@ -30,6 +31,10 @@ class SpaceWait {
   absl::Duration pauses_left_;
   bool is_last_try_ = false;
 };
+
+// NO_SPACE if the disks lack `disk_bytes` even without the deleted objects that give way. A write that
+// began nevertheless would end their undo windows, and then fail. OK if the masters cannot tell.
+absl::Status CheckFits(MetadataClient& metadata, uint64_t disk_bytes, Cancellation* cancel);
 
 // MetadataClient::Mutate, repeated while a SpaceWait says so.
 template <typename Response, typename Request>

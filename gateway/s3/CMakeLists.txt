@@ -80,6 +80,7 @@ if(BALLAST_GRPC)
             api/listed_entries.cc api/listed_metadata.cc api/veeam.cc model/key_files.cc model/named_keys.cc
             model/large_buckets.cc model/unreadable_records.cc
             model/bucket_listing.cc model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
+            api/kept_acl.cc model/last_deletion.cc
 
             local_operations.cc model/auto_encryption.cc model/snapshots.cc model/plain_attributes.cc model/plaintext_scan.cc model/view_name.cc model/views.cc
     DEPS common_replica_origin s3_admission s3_crypto s3_documents s3_metrics s3_rate_limiter s3_replication_rules

@@ -12,6 +12,7 @@
 #include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/kept_acl.h"
 #include "gateway/s3/api/listed_metadata.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/replicas.h"
@@ -88,7 +89,7 @@ std::vector<Operation> BuiltOperations() {
       {"PutObject", "PUT", kObject, "", "s3:PutObject", PutObject,
        new_object + conditions + from_peer + Parameters{&kIfNewest}, kContent},
       {"CopyObject", "PUT", kObject, "", "s3:PutObject", CopyObject,
-       new_object + conditions + source + Parameters{&kMetadataDirective, &kTaggingDirective}, kNone, kCopy},
+       new_object + conditions + source + Parameters{&kMetadataDirective, &kTaggingDirective, &kKeepAcl}, kNone, kCopy},
       {"PostObject", "POST", kBucket, "", "s3:PutObject", PostObject, new_object + form, kForm},
       {"DeleteObject", "DELETE", kObject, "", "s3:DeleteObject", DeleteObject,
        version + conditions +

@@ -217,9 +217,12 @@ MasterService::Reactor* MasterService::FreeDoomed(Context* context,
                     });
   }
   return AsLeader(context, absl::OkStatus(), [this, response](UnaryAnswer answer) {
-    const MasterMachine::Doomed doomed = machine_.SumDoomed();
-    response->set_chunks(doomed.handles);
-    response->set_bytes(doomed.disk_bytes);
+    response->set_chunks(machine_.SumDoomed().handles);
+    machine_.ForEachShard([&](const Shard& shard) {
+      if (!shard.serving()) return;
+      for (const auto& [position, entry] : shard.doomed().entries())
+        response->set_bytes(response->bytes() + DoomedList::DiskBytes(entry));
+    });
     ShortenGrace(machine_, proposer_, 0,
                  [this, answer = std::move(answer)](absl::Status status) mutable {
                    if (status.ok()) status = CheckLeading();

@@ -17,11 +17,13 @@ from s3_load import ACCESS_KEY, BUCKET, PART_BYTES, SECRET_KEY
 
 REQUEST_SECONDS = 45  # longer than an endpoint retries, so that its error arrives
 VERSIONED = "versions"
+UNDONE = "undone"  # has an undo window of its own, which no full disk ends
 # Each is changed at most once, to a value that does not affect the round.
 SETTINGS = {"scrub_days": 9, "repair_total_mbps": 90_000, "rebalance_total_mbps": 80_000, "draft_expiry_ms": 7_000_000}
 # For each kind there is a method Ledger._write_KIND.
 KINDS = ("key", "setting", "bucket", "inline", "deleted", "replaced", "versions", "multipart", "encrypted", "file",
          "large", "packed")
+UNDO_KINDS = ("undeletable", "overwritten")
 
 
 class RequestError(Exception):
@@ -57,6 +59,15 @@ def get(machine, path, query=None):
     """The content, or None if there is no such object."""
     response = send(machine, "GET", path, query=query, accept=[404])
     return None if response.status == 404 else response.body
+
+
+def undelete(machine, key, **fields):
+    """Can be repeated."""
+    body = send(machine, "POST", "/.ballast/admin/v1/Undelete", headers={"Content-Type": "application/json"},
+                body=json.dumps({"target": key, "exact": True, **fields})).body
+    for line in map(json.loads, body.splitlines()):
+        if error := line.get("error") or line.get("result", {}).get("change", {}).get("error"):
+            raise RequestError(503, f"undelete: {error}")
 
 
 class Entry(NamedTuple):
@@ -97,6 +108,8 @@ class Ledger:
 
     @staticmethod
     def create_buckets(machine):
+        send(machine, "PUT", f"/{UNDONE}", accept=[409])
+        admin(machine, "SetUndoWindow", bucket=UNDONE, window="1d")
         send(machine, "PUT", f"/{VERSIONED}", accept=[409])
         send(machine, "PUT", f"/{VERSIONED}", query="versioning",
              body="<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
@@ -175,6 +188,21 @@ class Ledger:
         send(machine, "PUT", path, body=mixed(rng.randbytes(size)))
         send(machine, "DELETE", path)
         self.record(machine, path[1:], lambda reader: get(reader, path) is None)
+
+    def _write_undeletable(self, machine, name, rng, overwrites=False):
+        """Its verification restores it."""
+        key, data = f"{UNDONE}/{name}", mixed(rng.randbytes(rng.choice((100, 10_000, 70_000, 1_200_000))))
+        send(machine, "PUT", f"/{key}", body=data)
+        send(machine, "PUT" if overwrites else "DELETE", f"/{key}", body=b"later" * overwrites)
+        first = admin(machine, "ListDeletedObjects", target=key, exact=True)["objects"][-1]["id"]
+
+        def is_intact(reader):
+            undelete(reader, key, id=first, overwrite=True)
+            return get(reader, f"/{key}") == data
+        self.record(machine, key, is_intact)
+
+    def _write_overwritten(self, machine, name, rng):
+        self._write_undeletable(machine, name, rng, overwrites=True)
 
     def _write_garbage(self, machine, name, rng):
         self._write_deleted(machine, name, rng, 1_000_000)

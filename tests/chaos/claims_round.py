@@ -11,7 +11,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from bundle_samples import bundle_samples, is_compressed_member
-from claims_ledger import BUCKET, KINDS, Ledger, RequestError, admin
+from claims_ledger import BUCKET, KINDS, UNDO_KINDS, Ledger, RequestError, admin
 from claims_plan import claimed_loss
 from claims_store import BROKEN, LOST, SLOW, UNAVAILABLE, WAIT_SECONDS, Failure, describe_exit, exit_status, wait
 from loop_disk import OpenGate
@@ -30,7 +30,8 @@ class Round:
         self.rng = random.Random(f"round {plan.seed}")
         self.ledger = Ledger(plan.seed, files, journal)
         self.spared = store.machines[0] if plan.spares_founder else self.rng.choice(store.machines)
-        self.kinds = list(KINDS)
+        self.undo_kinds = () if plan.operation == "free" else UNDO_KINDS
+        self.kinds = [*KINDS, *self.undo_kinds]
         self.faulted = set()  # machines and disks
         self.command = []
         self.pool = ThreadPoolExecutor(32)
@@ -161,7 +162,7 @@ class Round:
         self.faulted.update(targets)
         if self.plan.timing != "after":
             self.start_operation()
-        writes = [self.write("during", kind) for kind in ("packed", "packed", "packed")]
+        writes = [self.write("during", kind) for kind in ("packed", "packed", "packed", *self.undo_kinds)]
         time.sleep(self.plan.fault_seconds)
         if self.spared not in targets:
             wait(lambda: all(write.done() for write in writes), self.plan.fault_seconds)

@@ -65,12 +65,16 @@ export async function deleteObject(object: ObjectRef, bypassGovernance = false):
   await request("DELETE", object, { headers: bypassHeaders(bypassGovernance) });
 }
 
-/** Copies a version to its own key, so no version is lost while versioning is enabled. */
+/** Copies a version to its own key with its ACL, so no version is lost while versioning is enabled. */
 export async function restoreVersion(version: ObjectRef): Promise<void> {
   const { bucket, key } = version;
   // A copy is encrypted only if the request or the bucket says so.
   const stored = await request("HEAD", version);
   const encryption = [...stored.headers].filter(([name]) => name.startsWith(ENCRYPTION_HEADER));
-  const headers = { "x-amz-copy-source": targetOf(version), ...Object.fromEntries(encryption) };
+  const headers = {
+    "x-amz-copy-source": targetOf(version),
+    "x-amz-ballast-keep-acl": "true",
+    ...Object.fromEntries(encryption),
+  };
   await requestXml("PUT", { bucket, key }, { headers });
 }

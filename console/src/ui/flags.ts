@@ -10,7 +10,7 @@ const EQUIVALENTS: [RegExp, string][] = [
   ],
   [/'ballast destination set --ca-file'/g, "the destination's field “Certificate authorities”"],
   [/which only --all needs/g, "which only a rule for all buckets needs"],
-  [/^--all-versions/g, "“Also earlier versions”"],
+  [/restored with --since/g, "restored with “Everything deleted”"],
 ];
 // The user's input, and complete commands, which do what the console cannot.
 const VERBATIM = /(?<![^\s(])(?:'[^']*'|"[^"]*")|(?<=: )ballastd? [^;]*/g;

@@ -9,7 +9,7 @@ const WITH_LOCK = { "x-amz-bucket-object-lock-enabled": "true" };
 test("a deleted object is found, and an earlier version is viewed and restored", async ({ page, open, api }) => {
   await fillBucket(api, "history", ["a+b é?.txt.bak"], WITH_LOCK);
   const path = `/history/${encodeURIComponent("a+b é?.txt")}`;
-  await api.s3("PUT", path, "first", ENCRYPTED);
+  await api.s3("PUT", path, "first", { ...ENCRYPTED, "x-amz-acl": "public-read" });
   await api.s3("PUT", path, "second");
   await api.s3("DELETE", path);
   await open("/buckets/history");
@@ -24,10 +24,11 @@ test("a deleted object is found, and an earlier version is viewed and restored",
   await expect(panel(page, "Preview")).toHaveText("first");
 
   await page.getByRole("tab", { name: "Versions" }).click();
-  await button(versions.last(), "Restore").click();
+  await button(versions.last(), "Restore").dblclick({ delay: 50 });
   await expect(versions).toContainText([/Current.*5 B/, "Delete marker", "6 B", "5 B"]);
   expect(await read(api, path)).toBe("first");
   expect((await api.s3("HEAD", path)).headers()).toMatchObject(ENCRYPTED);
+  expect(await read(api, `${path}?acl`)).toContain("AllUsers");
 });
 
 test("a legal hold and a retention keep a version until they are lifted @full", async ({ page, open, api }) => {

@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/object/history.h"
@@ -15,6 +16,9 @@
 #include "common/env/optional_thread.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
+#include "gateway/s3/api/bucket_key.h"
+#include "gateway/s3/api/encrypted_content.h"
+#include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/model/object_attributes.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_access.h"
@@ -26,6 +30,7 @@ namespace ballast::admin {
 namespace {
 
 constexpr size_t kRestoreThreads = 8;
+constexpr int kChunksAtOnce = 256;
 constexpr absl::Duration kRestoreProgressInterval = absl::Seconds(2);
 
 }  // namespace
@@ -41,6 +46,57 @@ client::WriteGuard KeyRestorer::Guard() {
   return [this](uint64_t epoch_min) {
     return buckets_.Admit(bucket_, /*begun_unix_ms=*/0, epoch_min);
   };
+}
+
+absl::Status KeyRestorer::Check(const v1::ObjectInfo& entry) const {
+  RETURN_IF_ERROR(CheckAcl(entry));
+  if (entry.is_inline() || entry.size_bytes() == 0) return absl::OkStatus();
+  // An entry that was restored has passed its chunks on.
+  for (uint64_t generation = entry.generation(); generation != 0;) {
+    absl::Status status = CheckChunks(entry.key(), generation);
+    if (ReasonOf(status) != v1::REASON_GENERATION_GONE) return status;
+    v1::ListDeletedRequest list;
+    list.set_prefix(entry.key());
+    list.set_start_after(entry.key());
+    list.set_after_generation(generation + 1);
+    list.set_limit(1);
+    ASSIGN_OR_RETURN(const auto page,
+                     client::History(call_.client, &call_.cancel).ListDeleted(list));
+    const bool found = !page.entries().empty() && page.entries(0).object().key() == entry.key() &&
+                       page.entries(0).object().generation() == generation;
+    generation = found ? page.entries(0).restored_generation() : 0;
+  }
+  return absl::NotFoundError("it is no longer kept; left unchanged");
+}
+
+absl::Status KeyRestorer::CheckChunks(const std::string& key, uint64_t generation) const {
+  v1::GetChunksRequest request;
+  request.set_key(key);
+  request.set_generation(generation);
+  request.set_count(kChunksAtOnce);
+  request.set_with_content(true);
+  // Without with_stripes, a stripe that can be decoded has replicas.
+  const auto is_lost = [](const v1::ChunkInfo& chunk) {
+    return chunk.replicas().empty() && chunk.assemblers().empty();
+  };
+  while (true) {
+    ASSIGN_OR_RETURN(const auto page,
+                     call_.client.metadata().Ask<v1::GetChunksResponse>(request, call_.control()));
+    if (absl::c_any_of(page.chunks(), is_lost)) {
+      return MakeError(v1::REASON_CHUNK_UNAVAILABLE,
+                       "its data is on disks that are lost or missing; left unchanged");
+    }
+    if (page.chunks_size() < kChunksAtOnce) return absl::OkStatus();
+    request.set_first_position(request.first_position() + kChunksAtOnce);
+  }
+}
+
+absl::StatusOr<std::optional<s3::DataKey>> KeyRestorer::KeyForCopy(
+    const v1::ObjectInfo& entry) const {
+  if (bucket_.encryption.empty() || s3::IsEncrypted(entry)) return std::nullopt;
+  if (call_.key_ring != nullptr) return s3::NewDataKeyOfBucket(*call_.key_ring, bucket_);
+  s3::KeyRingStore keyless(call_.client, "");
+  return s3::NewDataKeyOfBucket(keyless, bucket_);
 }
 
 absl::Status KeyRestorer::CheckAcl(const v1::ObjectInfo& entry) const {
@@ -63,12 +119,18 @@ absl::Status KeyRestorer::Copy(const v1::ObjectInfo& version, uint64_t current) 
   put.replicas = version.explicit_replicas() ? version.wanted_replicas() : 0;
   put.cancel = &call_.cancel;
   put.guard = Guard();
-  put.may_compress = !s3::IsEncrypted(version);
+  ASSIGN_OR_RETURN(const std::optional<s3::DataKey> key, KeyForCopy(version));
+  put.may_compress = !s3::IsEncrypted(version) && !key.has_value();
   for (const v1::UserMetadata& entry : version.metadata()) {
     if (s3::AttributeOf(entry.name()).PassesAsIs(s3::ObjectPath::kUndo))
       put.metadata.emplace_back(entry.name(), entry.value());
   }
-  ASSIGN_OR_RETURN(const auto source, call_.client.OpenSource(version, {}, &call_.cancel));
+  ASSIGN_OR_RETURN(auto source, call_.client.OpenSource(version, {}, &call_.cancel));
+  if (key.has_value()) {
+    s3::SetEntry(put.metadata, s3::kEtagName, s3::EtagOf(version));
+    s3::SetEntry(put.metadata, s3::kEncryptionName, key->envelope);
+    source = s3::MakeEncryptingSource(std::move(source), *key, /*part_number=*/0);
+  }
   return call_.client.Put(version.key(), *source, put).status();
 }
 
@@ -82,7 +144,18 @@ absl::StatusOr<uint64_t> KeyRestorer::Restore(const v1::ObjectInfo& deleted, uin
     return absl::NotFoundError(absl::StrCat(response.status().message(), "; left unchanged"));
   }
   RETURN_IF_ERROR(response.status());
-  return response->generation();
+  return deleted.is_delete_marker() ? 0 : response->generation();
+}
+
+// A deleted entry cannot be read, so it is restored first, and removed again.
+absl::Status KeyRestorer::RestoreEncrypted(const v1::ObjectInfo& deleted, uint64_t current) {
+  ASSIGN_OR_RETURN(const std::optional<s3::DataKey> key, KeyForCopy(deleted));
+  ASSIGN_OR_RETURN(current, Restore(deleted, current));
+  if (!key.has_value()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const v1::ObjectInfo plain, call_.client.Stat(deleted.key(), &call_.cancel));
+  if (plain.generation() != current) return absl::OkStatus();  // a later write has replaced it
+  RETURN_IF_ERROR(Copy(plain, current));
+  return plain.version_id() == 0 ? absl::OkStatus() : RemoveEntry(plain);
 }
 
 absl::Status KeyRestorer::Delete(const std::string& key, uint64_t current) {
@@ -91,11 +164,11 @@ absl::Status KeyRestorer::Delete(const std::string& key, uint64_t current) {
       .status();
 }
 
-absl::Status KeyRestorer::RemoveMarker(const v1::ObjectInfo& marker) {
+absl::Status KeyRestorer::RemoveEntry(const v1::ObjectInfo& entry) {
   return client::Versions(call_.client, &call_.cancel)
-      .Delete({.key = marker.key(),
-               .version_id = marker.version_id(),
-               .if_generation_match = marker.generation()},
+      .Delete({.key = entry.key(),
+               .version_id = entry.version_id(),
+               .if_generation_match = entry.generation()},
               Guard())
       .status();
 }

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,10 @@
 #include "gateway/s3/model/buckets.h"
 #include "protos/object_info.pb.h"
 
+namespace ballast::s3 {
+struct DataKey;
+}  // namespace ballast::s3
+
 namespace ballast::admin {
 
 // The writes with which a rewind or an undelete changes the keys of one bucket. Each fails if the key's object no
@@ -25,14 +30,20 @@ class KeyRestorer {
  public:
   KeyRestorer(Call& call, s3::Bucket bucket);
 
-  // PERMISSION_DENIED if the entry has a public ACL, and the bucket blocks those.
-  absl::Status CheckAcl(const v1::ObjectInfo& entry) const;
+  // Whether an entry, which may be a deleted one, can become its key's object.
+  //   PERMISSION_DENIED   it has a public ACL, and the bucket blocks those
+  //   CHUNK_UNAVAILABLE   the disks in service lack some of its data
+  //   NOT_FOUND           it is no longer kept
+  absl::Status Check(const v1::ObjectInfo& entry) const;
 
+  // The copy of an unencrypted version gets the bucket's default encryption.
   absl::Status Copy(const v1::ObjectInfo& version, uint64_t current);
-  // Returns the generation that the deleted entry has now.
+  // Returns the generation of the key's object now.
   absl::StatusOr<uint64_t> Restore(const v1::ObjectInfo& deleted, uint64_t current);
+  // As Restore, but with the encryption that Copy gives.
+  absl::Status RestoreEncrypted(const v1::ObjectInfo& deleted, uint64_t current);
   absl::Status Delete(const std::string& key, uint64_t current);
-  absl::Status RemoveMarker(const v1::ObjectInfo& marker);
+  absl::Status RemoveEntry(const v1::ObjectInfo& entry);
 
   // Returns perform(i) for each i below `count`, run in parallel. Calls `progress` on this thread every few
   // seconds, over all calls. CANCELLED, and the error of `progress`.
@@ -42,6 +53,10 @@ class KeyRestorer {
 
  private:
   client::WriteGuard Guard();
+  absl::Status CheckAcl(const v1::ObjectInfo& entry) const;
+  absl::Status CheckChunks(const std::string& key, uint64_t generation) const;
+  // None if a copy of the entry stays as it is stored.
+  absl::StatusOr<std::optional<s3::DataKey>> KeyForCopy(const v1::ObjectInfo& entry) const;
 
   Call& call_;
   const s3::Bucket bucket_;

@@ -53,32 +53,12 @@ class Rewinder {
           "permanently; " +
           s3::VersioningAdvice(bucket_.name));
     }
-    if (!request_.snapshot().empty()) {
-      RETURN_IF_ERROR(RewindToSnapshot());
-    } else {
-      RETURN_IF_ERROR(bucket_.versioning.empty() ? RewindUnversioned() : RewindVersions());
-    }
+    RETURN_IF_ERROR(request_.snapshot().empty() ? RewindToTime() : RewindToSnapshot());
     return Summarize();
   }
 
  private:
   using Kind = s3::RewindStep::Kind;
-
-  absl::Status RewindVersions() {
-    s3::RewindPlanner planner(request_.to_unix_ms());
-    std::vector<s3::RewindStep> steps;
-    const auto add = [&](std::optional<s3::RewindStep> step) {
-      if (step.has_value()) steps.push_back(*std::move(step));
-    };
-    client::Versions versions(call_.client, &call_.cancel);
-    RETURN_IF_ERROR(
-        versions.ForEachPage(selection_.prefix, [&](const std::vector<v1::ObjectInfo>& page) {
-          for (const v1::ObjectInfo& entry : page) add(planner.Add(entry));
-          return PerformAll(std::exchange(steps, {}));
-        }));
-    add(planner.Finish());
-    return PerformAll(steps);
-  }
 
   // Every key that the snapshot shows still has an entry, because the snapshot holds it.
   absl::Status RewindToSnapshot() {
@@ -112,12 +92,11 @@ class Rewinder {
         });
   }
 
-  absl::Status RewindUnversioned() {
-    if (!call_.may_change_reserved_keys) {
-      return absl::PermissionDeniedError("role client may not restore deleted objects");
-    }
+  absl::Status RewindToTime() {
+    if (bucket_.versioning.empty()) RETURN_IF_ERROR(CheckMayUndelete());
     RETURN_IF_ERROR(CheckReach());
-    s3::UnversionedRewindPlanner planner(request_.to_unix_ms());
+    RETURN_IF_ERROR(CheckExisted());
+    s3::RewindPlanner planner(request_.to_unix_ms());
     std::vector<s3::RewindStep> steps;
     // A plan is right if nothing that it needs had been dropped when its entries were read.
     const auto perform = [&]() -> absl::Status {
@@ -135,18 +114,46 @@ class Rewinder {
     return perform();
   }
 
+  absl::Status CheckMayUndelete() const {
+    return call_.may_change_reserved_keys
+               ? absl::OkStatus()
+               : absl::PermissionDeniedError("role client may not restore deleted objects");
+  }
+
+  // Imported and replicated versions can be older than their bucket.
+  absl::Status CheckExisted() {
+    const auto unix_ms = static_cast<uint64_t>(request_.to_unix_ms());
+    const std::vector<uint64_t> periods = s3::PeriodsOf(bucket_);
+    if (s3::IsInPeriods(periods, unix_ms)) return absl::OkStatus();
+    if (unix_ms > periods.front()) {
+      return absl::FailedPreconditionError(
+          "the bucket was deleted at that time; nothing was changed");
+    }
+    bool has_older = false;
+    const auto find_older = [&](const std::vector<v1::ObjectInfo>& page) {
+      for (const v1::ObjectInfo& entry : page) has_older |= entry.modified_unix_ms() <= unix_ms;
+      return has_older ? absl::CancelledError() : absl::OkStatus();
+    };
+    const absl::Status listed =
+        client::Versions(call_.client, &call_.cancel).ForEachPage(bucket_.name + "/", find_older);
+    if (has_older) return absl::OkStatus();
+    RETURN_IF_ERROR(listed);
+    return absl::FailedPreconditionError(
+        absl::StrCat("the time is before the bucket was created (", s3::XmlDate(periods.front()),
+                     ") and before all its objects; nothing was changed"));
+  }
+
+  // Only a versioned bucket has a history beyond its undo window.
   absl::Status CheckReach() {
     const absl::StatusOr<api::UndoState> undo = ReadUndoState(call_, bucket_, bucket_.name);
     if (ReasonOf(undo.status()) == v1::REASON_NOT_SUPPORTED_YET) {
-      return MakeError(
-          v1::REASON_NOT_SUPPORTED_YET,
-          "the bucket is not versioned, and deleted objects are kept only from feature level 9");
+      return MakeError(v1::REASON_NOT_SUPPORTED_YET,
+                       "deleted objects are kept only from feature level 9");
     }
     RETURN_IF_ERROR(undo.status());
-    if (undo->window_ms() != 0 &&
-        undo->complete_from_unix_ms() <= static_cast<uint64_t>(request_.to_unix_ms())) {
-      return absl::OkStatus();
-    }
+    knows_removals_ = undo->window_ms() != 0 &&
+                      undo->complete_from_unix_ms() <= static_cast<uint64_t>(request_.to_unix_ms());
+    if (knows_removals_ || !bucket_.versioning.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(absl::StrCat(
         "the bucket is not versioned, and its undo window ",
         undo->window_ms() == 0
@@ -164,11 +171,17 @@ class Rewinder {
       return absl::NotFoundError(
           "its version of that time has been deleted permanently; left unchanged");
     }
-    RETURN_IF_ERROR(restorer_.CheckAcl(step.version));
+    if (step.needs_all_removals && !knows_removals_) {
+      return absl::NotFoundError(
+          "versioning was not enabled at that time, and the undo window does not reach back to it; "
+          "left unchanged");
+    }
+    if (step.kind == Kind::kUndelete) RETURN_IF_ERROR(CheckMayUndelete());
+    RETURN_IF_ERROR(restorer_.Check(step.version));
     if (request_.dry_run() || step.kind == Kind::kUnchanged) return absl::OkStatus();
     if (step.kind == Kind::kDelete) return restorer_.Delete(step.key, step.current_generation);
     if (step.kind == Kind::kUndelete)
-      return restorer_.Restore(step.version, step.current_generation).status();
+      return restorer_.RestoreEncrypted(step.version, step.current_generation);
     return restorer_.Copy(step.version, step.current_generation);
   }
 
@@ -177,7 +190,7 @@ class Rewinder {
     const auto perform = [&](size_t i) {
       absl::Status status = Perform(steps[i]);
       ++keys_;
-      if (status.ok()) bytes_ += steps[i].version.size_bytes();
+      if (status.ok()) bytes_ += s3::PlainSizeOf(steps[i].version);
       return status;
     };
     const auto progress = [&] {
@@ -232,6 +245,7 @@ class Rewinder {
   const s3::Bucket& bucket_;
   const Stream<api::RewindResponse> stream_;
   KeyRestorer restorer_;
+  bool knows_removals_ = false;  // all that followed the time
   std::atomic<uint64_t> keys_ = 0;
   std::atomic<uint64_t> bytes_ = 0;
   uint64_t restored_ = 0;

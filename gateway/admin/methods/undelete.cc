@@ -28,6 +28,7 @@
 #include "gateway/s3/model/broker_targets.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/deleted_buckets.h"
+#include "gateway/s3/model/last_deletion.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
@@ -41,6 +42,9 @@
 
 namespace ballast::admin {
 namespace {
+
+constexpr uint64_t kClockSkewMsMax = 2000;
+constexpr char kLastDeletionId[] = "last";
 
 std::string NameTakenText(const s3::DeletedBucket& deleted) {
   return absl::StrCat("the bucket '", deleted.bucket.name, "' that was deleted at ",
@@ -91,14 +95,22 @@ class Undeleter {
     has_moved_ = fence.state() == v1::WriteFence::STATE_MOVED;
     ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_, history_name_));
     restorer_.emplace(call_, bucket_);
+    RETURN_IF_ERROR(SelectDeletion(restored));
     RETURN_IF_ERROR(RestoreKeys(generation));
     if (!target.means_deleted && target.deleted.has_value() &&
         bucket_.periods_unix_ms.size() <= 1 && selected_ == 0) {
       if (examined_ == 0) return absl::FailedPreconditionError(NameTakenText(*target.deleted));
       RETURN_IF_ERROR(Warn(NameTakenText(*target.deleted)));
     }
-    if (keys_.exact && selected_ == 0) return ExplainNothing();
     RETURN_IF_ERROR(WarnOfLimitedReach());
+    if (selected_ == 0 && keys_.exact) return ExplainNothing();
+    if (selected_ == 0 && !restored.has_value()) return ExplainNoKeys();
+    if (undoes_last_ && left_deleted_ > 0) {
+      RETURN_IF_ERROR(Warn(absl::StrCat(
+          "this undoes the deletion that began at ", s3::XmlDate(since_unix_ms_), "; ",
+          left_deleted_, left_deleted_ == 1 ? " object that was" : " objects that were",
+          " deleted earlier can be restored with --since")));
+    }
     api::UndeleteResponse response;
     *response.mutable_result() = Totals();
     return stream_(response);
@@ -157,15 +169,45 @@ class Undeleter {
     return now_unix_ms - std::min(now_unix_ms, undo_.window_ms());
   }
 
+  // By default, a deleted bucket gets back what its last deletion took. `restored` is its record.
+  absl::Status SelectDeletion(const std::optional<s3::DeletedBucket>& restored) {
+    since_unix_ms_ = request_.since_unix_ms();
+    all_versions_ = request_.all_versions();
+    const bool is_versioned = bucket_.versioning == s3::kVersioningEnabled;
+    const bool of_bucket = restored.has_value() && keys_.prefix == keys_.bucket + "/";
+    const bool asks_last = request_.id() == kLastDeletionId;
+    if (since_unix_ms_ != 0 || !(of_bucket || asks_last)) {
+      all_versions_ |= of_bucket && is_versioned;
+      return absl::OkStatus();
+    }
+    s3::LastDeletion last(asks_last ? UINT64_MAX : restored->deleted_unix_ms() + kClockSkewMsMax);
+    const auto entry = [&](const v1::ObjectInfo& one) { last.AddEntry(one); };
+    const auto deleted = [&](const v1::DeletedEntry& one) {
+      has_retained_ |= one.cause() == v1::DeletedEntry::CAUSE_RETAINED;
+      last.AddDeleted(one);
+    };
+    const auto finish = [&](const std::string&) {
+      last.FinishKey();
+      return absl::OkStatus();
+    };
+    RETURN_IF_ERROR(ScanKeyHistory(call_, keys_, owner_, {entry, deleted, finish}));
+    // The deletions of a source reach a copy at any pace.
+    if (has_retained_ && !asks_last) return absl::OkStatus();
+    since_unix_ms_ = last.BeginUnixMs().value_or(0);
+    undoes_last_ = since_unix_ms_ != 0;
+    all_versions_ |= is_versioned;
+    return absl::OkStatus();
+  }
+
   absl::Status RestoreKeys(std::optional<uint64_t> generation) {
-    const uint64_t since = request_.since_unix_ms();
+    const uint64_t since = since_unix_ms_;
     s3::UndeletePlanner planner(
         {.since_unix_ms = since,
          .purged_since_unix_ms = since != 0 || keys_.exact ? since : WindowStart(),
          .generation = generation,
          .overwrite = request_.overwrite(),
          .expired = request_.expired() || keys_.exact,
-         .all_versions = request_.all_versions(),
+         .all_versions = all_versions_,
          // A snapshot may hold a marker, and a destination may not hear of its removal.
          .keeps_markers = !bucket_.snapshots.empty() || !bucket_.replication.empty()});
     std::vector<s3::UndeleteStep> steps;
@@ -211,7 +253,7 @@ class Undeleter {
     uint64_t stored_bytes = 0;
     uint64_t plain_bytes = 0;
     for (const v1::ObjectInfo& entry : step.entries) {
-      RETURN_IF_ERROR(restorer_->CheckAcl(entry));
+      RETURN_IF_ERROR(restorer_->Check(entry));
       stored_bytes += entry.size_bytes();
       plain_bytes += s3::PlainSizeOf(entry);
     }
@@ -223,7 +265,7 @@ class Undeleter {
   absl::Status Write(const s3::UndeleteStep& step, uint64_t bytes) {
     if (step.kind == Kind::kRemoveMarkers) {
       for (const v1::ObjectInfo& marker : step.markers)
-        RETURN_IF_ERROR(restorer_->RemoveMarker(marker));
+        RETURN_IF_ERROR(restorer_->RemoveEntry(marker));
       return absl::OkStatus();
     }
     s3::Quotas::Claim claim(quotas_, bucket_);
@@ -240,6 +282,7 @@ class Undeleter {
 
   absl::Status Report(const s3::UndeleteStep& step, const absl::Status& status) {
     exists_ = step.current_generation != 0;
+    left_deleted_ += step.stays_deleted;
     if (step.kind == Kind::kNone) return absl::OkStatus();
     ++selected_;
     if (step.kind == Kind::kDone) return absl::OkStatus();
@@ -263,7 +306,7 @@ class Undeleter {
 
   // For one key.
   absl::Status ExplainNothing() const {
-    if (!request_.id().empty()) {
+    if (!request_.id().empty() && request_.id() != kLastDeletionId) {
       return absl::NotFoundError(
           "the key has no deleted object with this id; 'ballast deleted' lists them");
     }
@@ -284,8 +327,20 @@ class Undeleter {
         s3::XmlDate(undo_.complete_from_unix_ms()), ". A prefix needs a final / or --recursive"));
   }
 
+  absl::Status ExplainNoKeys() const {
+    if (examined_ != 0) {
+      return absl::FailedPreconditionError(
+          "nothing to restore: the keys have objects, or were deleted earlier or by a lifecycle "
+          "rule; 'ballast deleted' lists what is kept");
+    }
+    if (undo_.window_ms() == 0)
+      return absl::NotFoundError("the bucket's undo window is 0, so it keeps no deleted objects");
+    return absl::NotFoundError(absl::StrCat("nothing to restore: no such object was deleted after ",
+                                            s3::XmlDate(undo_.complete_from_unix_ms()),
+                                            ", and no earlier one is kept"));
+  }
+
   absl::Status WarnOfLimitedReach() {
-    constexpr uint64_t kClockSkewMsMax = 2000;
     if (keys_.exact || has_retained_) return absl::OkStatus();
     ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_, history_name_));
     if (undo_.window_ms() == 0) {
@@ -294,7 +349,9 @@ class Undeleter {
                  : absl::OkStatus();
     }
     const uint64_t wanted =
-        request_.since_unix_ms() != 0 ? request_.since_unix_ms() : WindowStart() + kClockSkewMsMax;
+        request_.since_unix_ms() != 0 ? request_.since_unix_ms()
+        : undoes_last_ ? since_unix_ms_ - std::min(since_unix_ms_, s3::LastDeletion::kPauseMs)
+                       : WindowStart() + kClockSkewMsMax;
     if (undo_.complete_from_unix_ms() <= std::max(wanted, s3::PeriodsOf(bucket_).front()))
       return absl::OkStatus();
     return Warn(absl::StrCat("objects that were deleted before ",
@@ -333,6 +390,10 @@ class Undeleter {
   uint64_t restored_ = 0;
   uint64_t skipped_ = 0;
   uint64_t failed_ = 0;
+  uint64_t left_deleted_ = 0;
+  uint64_t since_unix_ms_ = 0;  // these two as in UndeleteOptions
+  bool all_versions_ = false;
+  bool undoes_last_ = false;  // since_unix_ms_ is when the last deletion began
   bool has_moved_ = false;
   bool has_retained_ = false;
   bool exists_ = false;  // the last key has an object
@@ -342,7 +403,10 @@ absl::Status Undelete(Call& call, const api::UndeleteRequest& request,
                       Stream<api::UndeleteResponse> stream) {
   ASSIGN_OR_RETURN(KeySelection keys, SelectDeletedKeys(request.target(), request.exact()));
   std::optional<uint64_t> generation;
-  if (!request.id().empty()) {
+  if (request.id() == kLastDeletionId) {
+    if (request.since_unix_ms() != 0)
+      return absl::InvalidArgumentError("the id 'last' excludes 'since_unix_ms'");
+  } else if (!request.id().empty()) {
     generation = ParseVersionId(request.id());
     if (!generation.has_value())
       return absl::InvalidArgumentError("--id must be one that 'ballast deleted' lists");

@@ -17,6 +17,7 @@
 #include "gateway/s3/admission/rate_limiter.h"
 #include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/kept_acl.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
@@ -396,6 +397,7 @@ absl::Status CopyObject(Call& call) {
           AuthorizeCopiedTags(call, {from.bucket, from.name, from.version_id, &source.object}));
     }
     client::MetadataUpdate changes = requested;
+    RETURN_IF_ERROR(KeepAcl(call, source.object, changes.metadata));
     if (StaysPrivate(from.bucket.promoted, source.object) &&
         absl::c_none_of(changes.metadata, [](const auto& one) { return one.first == kAclName; })) {
       changes.metadata.emplace_back(kAclName, kPrivate);

@@ -13,6 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/node_addresses.h"
+#include "gateway/s3/api/bucket_key.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/setting_handlers.h"
@@ -126,17 +127,23 @@ absl::StatusOr<std::string> KmsContextOf(const Arguments& given) {
                    "must be a JSON object of strings, in up to 4 KiB of base64");
 }
 
-absl::StatusOr<DataKey> WrappedByKms(Call& call, const crypto::Key& key, crypto::KmsChoice choice) {
-  const auto named = call.encryption.ring().named_keys().CurrentKey(choice.name());
+absl::StatusOr<DataKey> WrappedByKms(KeyRingStore& ring, const crypto::Key& key,
+                                     crypto::KmsChoice choice) {
+  const auto named = ring.named_keys().CurrentKey(choice.name());
   if (absl::IsNotFound(named.status())) return MakeError(kKmsKeyNotFound, named.status().message());
   RETURN_IF_ERROR(ExplainRing(named).status());
   if (choice.name().empty()) choice.key_id = absl::StrCat(crypto::kKmsArnPrefix, named->name);
   return DataKey{key, /*is_customer=*/false, Envelope::ForKms(key, choice, named->key).Encode()};
 }
 
-absl::StatusOr<DataKey> DataKeyOfSetting(Call& call, const EncryptionSetting& setting) {
+absl::StatusOr<DataKey> WrappedByRing(KeyRingStore& ring, const crypto::Key& key) {
+  ASSIGN_OR_RETURN(const crypto::RingKey outer, ExplainRing(ring.CurrentKey()));
+  return DataKey{key, /*is_customer=*/false, Envelope::ForRing(key, outer.id, outer.key).Encode()};
+}
+
+absl::StatusOr<DataKey> DataKeyOfSetting(KeyRingStore& ring, const EncryptionSetting& setting) {
   const crypto::Key key = crypto::Key::Random();
-  return setting.uses_kms ? WrappedByKms(call, key, {setting.key_id}) : Rewrapped(call, key);
+  return setting.uses_kms ? WrappedByKms(ring, key, {setting.key_id}) : WrappedByRing(ring, key);
 }
 
 }  // namespace
@@ -180,7 +187,8 @@ absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call) {
     // It would select the default key under a spelling that no policy lists.
     if (id == crypto::kKmsArnPrefix) return BadHeader(param::kSseKmsKey, "has no key name");
     ASSIGN_OR_RETURN(const std::string context, KmsContextOf(given));
-    return WrappedByKms(call, crypto::Key::Random(), {id.empty() ? setting.key_id : id, context});
+    return WrappedByKms(call.encryption.ring(), crypto::Key::Random(),
+                        {id.empty() ? setting.key_id : id, context});
   }
   if (named && algorithm != kAes256) return BadHeader(param::kSse, "must be AES256 or aws:kms");
   RETURN_IF_ERROR(RefuseKmsHeaders(given));
@@ -192,7 +200,11 @@ absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call) {
     return DataKey{key, /*is_customer=*/true, Envelope::ForCustomer(key, *customer).Encode()};
   }
   if (!named && call.bucket.encryption.empty()) return std::nullopt;
-  return DataKeyOfSetting(call, named ? EncryptionSetting() : setting);
+  return DataKeyOfSetting(call.encryption.ring(), named ? EncryptionSetting() : setting);
+}
+
+absl::StatusOr<DataKey> NewDataKeyOfBucket(KeyRingStore& ring, const Bucket& bucket) {
+  return DataKeyOfSetting(ring, EncryptionSetting::Load(bucket.encryption));
 }
 
 bool MayShareDataKey(const DataKey& source, const DataKey& copy) {
@@ -206,8 +218,7 @@ absl::StatusOr<DataKey> SharedDataKey(Call& call, const DataKey& source) {
 }
 
 absl::StatusOr<DataKey> Rewrapped(Call& call, const crypto::Key& key) {
-  ASSIGN_OR_RETURN(const crypto::RingKey outer, ExplainRing(call.encryption.ring().CurrentKey()));
-  return DataKey{key, /*is_customer=*/false, Envelope::ForRing(key, outer.id, outer.key).Encode()};
+  return WrappedByRing(call.encryption.ring(), key);
 }
 
 absl::StatusOr<std::optional<DataKey>> OpenDataKey(Call& call, absl::string_view envelope,
@@ -295,7 +306,8 @@ absl::Status PutBucketEncryption(Call& call) {
                    ReadXml(call, document, "ServerSideEncryptionConfiguration"));
   RETURN_IF_ERROR(CheckEncryptionSetting(document.document_element()));
   // Without a key, the default would make every write to the bucket fail.
-  absl::Status usable = DataKeyOfSetting(call, EncryptionSetting::Load(text)).status();
+  absl::Status usable =
+      DataKeyOfSetting(call.encryption.ring(), EncryptionSetting::Load(text)).status();
   if (!usable.ok() && (!call.options.accepts_unavailable_keys ||
                        ErrorOf(ToS3(usable)).http_status != kServiceUnavailable.http_status)) {
     return usable;

@@ -8,21 +8,28 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/master/metadata_client.h"
+#include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/version_ids.h"
 
 namespace ballast::s3 {
 namespace {
 
-// True for a version and the copy that an earlier rewind made of it.
-bool HaveSameContent(const v1::ObjectInfo& a, const v1::ObjectInfo& b) {
-  const auto copied = [](const v1::ObjectInfo& version) {
-    std::vector<std::pair<absl::string_view, absl::string_view>> entries;
-    for (const v1::UserMetadata& entry : version.metadata()) {
-      if (entry.name() != kKeptIdName) entries.emplace_back(entry.name(), entry.value());
-    }
+// True for a version and the copy that an earlier rewind made of it, which may have encrypted it.
+bool IsCopyOf(const v1::ObjectInfo& copy, const v1::ObjectInfo& version) {
+  const bool has_encrypted = IsEncrypted(copy) && !IsEncrypted(version);
+  const auto copied = [&](const v1::ObjectInfo& object) {
+    std::map<absl::string_view, absl::string_view> entries;
+    for (const v1::UserMetadata& entry : object.metadata()) entries[entry.name()] = entry.value();
+    entries.erase(kKeptIdName);
+    if (!has_encrypted) return entries;
+    entries.erase(kEncryptionName);
+    entries[kEtagName] = "";  // it may be computed
     return entries;
   };
-  return a.size_bytes() == b.size_bytes() && a.crc32c() == b.crc32c() && copied(a) == copied(b);
+  if (copied(copy) != copied(version)) return false;
+  return has_encrypted
+             ? PlainSizeOf(copy) == version.size_bytes() && EtagOf(copy) == EtagOf(version)
+             : copy.size_bytes() == version.size_bytes() && copy.crc32c() == version.crc32c();
 }
 
 uint64_t WrittenUnixMs(const v1::ObjectInfo& object) {
@@ -49,28 +56,70 @@ std::optional<absl::Time> ParseMoment(absl::string_view text, absl::Time now, ab
 
 }  // namespace
 
-std::optional<RewindStep> RewindPlanner::Add(const v1::ObjectInfo& entry) {
-  std::optional<RewindStep> step;
-  if (newest_.has_value() && newest_->key() != entry.key()) step = Finish();
-  if (!newest_.has_value()) {
-    newest_ = entry;
-  } else if (entry.noncurrent_unix_ms() > std::max(to_unix_ms_, successor_unix_ms_)) {
-    then_.reset();  // the newer entries claim an earlier time, but were written later
-  }
-  successor_unix_ms_ = entry.modified_unix_ms();
-  if (!then_.has_value() && entry.modified_unix_ms() <= to_unix_ms_) then_ = entry;
-  return step;
+RewindPlanner::Entry& RewindPlanner::Add(const v1::ObjectInfo& object, uint64_t removed_unix_ms) {
+  Entry& entry = entries_[object.generation()];
+  entry.written_unix_ms = WrittenUnixMs(object);
+  entry.removed_unix_ms = removed_unix_ms;
+  entry.newest_until_unix_ms =
+      object.noncurrent_unix_ms() != 0 ? object.noncurrent_unix_ms() : removed_unix_ms;
+  if (entry.newest_until_unix_ms > to_unix_ms_)
+    entry.object = std::make_unique<v1::ObjectInfo>(object);
+  return entry;
 }
 
-std::optional<RewindStep> RewindPlanner::Finish() {
-  if (!newest_.has_value()) return std::nullopt;
-  const v1::ObjectInfo newest = *std::exchange(newest_, std::nullopt);
-  const std::optional<v1::ObjectInfo> then = std::exchange(then_, std::nullopt);
-  const bool lost = then.has_value() && then->noncurrent_unix_ms() != 0 &&
-                    then->noncurrent_unix_ms() <= to_unix_ms_;
-  RewindStep step = PlanRewindTo(
-      newest, !lost && then.has_value() && !then->is_delete_marker() ? &*then : nullptr);
-  if (lost) step.kind = RewindStep::Kind::kLost;
+void RewindPlanner::AddEntry(const v1::ObjectInfo& entry) {
+  if (!newest_.has_value()) newest_ = entry;
+  Add(entry, kNever);
+}
+
+void RewindPlanner::AddDeleted(const v1::DeletedEntry& deleted) {
+  if (deleted.removed_unix_ms() <= to_unix_ms_) return;
+  Add(deleted.object(), deleted.removed_unix_ms()).restored_generation =
+      deleted.restored_generation();
+}
+
+const RewindPlanner::Entry* RewindPlanner::FindThen() const {
+  const Entry* then = nullptr;
+  // An entry that outlasted an older one's last moment as the newest was written after that moment,
+  // whatever time an import gave it.
+  uint64_t older_newest_until = kNever;
+  for (auto it = entries_.rbegin(); it != entries_.rend(); ++it) {
+    const Entry& entry = it->second;
+    if (entry.written_unix_ms <= to_unix_ms_ && entry.removed_unix_ms <= older_newest_until)
+      then = &entry;
+    if (entry.newest_until_unix_ms > to_unix_ms_)
+      older_newest_until = std::min(older_newest_until, entry.newest_until_unix_ms);
+  }
+  return then;
+}
+
+RewindStep RewindPlanner::Finish(const std::string& key) {
+  const Entry* const then = FindThen();
+  const bool lost = then != nullptr && then->object == nullptr;
+  const v1::ObjectInfo* wanted = then == nullptr ? nullptr : then->object.get();
+  if (wanted != nullptr && wanted->is_delete_marker()) wanted = nullptr;
+  // A restored entry has passed its content on.
+  const Entry* holder = then;
+  while (wanted != nullptr && entries_.contains(holder->restored_generation) &&
+         holder->restored_generation > holder->object->generation() &&
+         entries_.at(holder->restored_generation).object != nullptr) {
+    holder = &entries_.at(holder->restored_generation);
+    wanted = holder->object.get();
+  }
+  v1::ObjectInfo absent;
+  absent.set_key(key);
+  absent.set_is_delete_marker(true);
+  RewindStep step = PlanRewindTo(newest_.value_or(absent), wanted);
+  if (lost) {
+    step.kind = RewindStep::Kind::kLost;
+  } else if (step.kind == RewindStep::Kind::kRestore && holder->removed_unix_ms != kNever) {
+    step.kind = RewindStep::Kind::kUndelete;
+  } else if (step.kind == RewindStep::Kind::kDelete && then == nullptr) {
+    const v1::ObjectInfo* const first = entries_.rbegin()->second.object.get();
+    step.needs_all_removals = first != nullptr && first->version_id() == 0;
+  }
+  newest_.reset();
+  entries_.clear();
   return step;
 }
 
@@ -79,31 +128,9 @@ RewindStep PlanRewindTo(const v1::ObjectInfo& newest, const v1::ObjectInfo* then
   RewindStep step{.key = newest.key(), .current_generation = exists ? newest.generation() : 0};
   if (then == nullptr) {
     if (exists) step.kind = RewindStep::Kind::kDelete;
-  } else if (!exists || !HaveSameContent(newest, *then)) {
+  } else if (!exists || !IsCopyOf(newest, *then)) {
     step.kind = RewindStep::Kind::kRestore;
     step.version = *then;
-  }
-  return step;
-}
-
-void UnversionedRewindPlanner::AddDeleted(const v1::DeletedEntry& deleted) {
-  if (deleted.removed_unix_ms() > to_unix_ms_) first_removed_ = deleted;
-}
-
-RewindStep UnversionedRewindPlanner::Finish(const std::string& key) {
-  const std::optional<v1::ObjectInfo> current = std::exchange(current_, std::nullopt);
-  const std::optional<v1::DeletedEntry> removed = std::exchange(first_removed_, std::nullopt);
-  RewindStep step{.key = key,
-                  .current_generation = current.has_value() ? current->generation() : 0};
-  if (!removed.has_value()) {
-    if (current.has_value() && WrittenUnixMs(*current) > to_unix_ms_)
-      step.kind = RewindStep::Kind::kDelete;
-  } else if (WrittenUnixMs(removed->object()) > to_unix_ms_) {
-    if (current.has_value()) step.kind = RewindStep::Kind::kDelete;
-  } else if (!current.has_value() || (removed->restored_generation() != current->generation() &&
-                                      !HaveSameContent(*current, removed->object()))) {
-    step.kind = RewindStep::Kind::kUndelete;
-    step.version = removed->object();
   }
   return step;
 }

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -26,40 +29,40 @@ struct RewindStep {
   std::string key;
   uint64_t current_generation = 0;  // of the object that the step expects; 0: none
   v1::ObjectInfo version = {};
+  // Of kDelete: the key's first object was written without versioning, so it may have replaced one.
+  // The step is right only if every entry that was removed after the time is known.
+  bool needs_all_removals = false;
 };
 
-// Decides the steps of a rewind from entries in the order of ListVersions. Memory does not depend on the
-// number of versions. Pure.
+// Decides the steps of a rewind. For each key it takes the entries and then the deleted entries, both newest
+// first. Of those that were replaced before the time, it holds only a few numbers. Pure.
 class RewindPlanner {
  public:
   explicit RewindPlanner(uint64_t to_unix_ms) : to_unix_ms_(to_unix_ms) {}
 
-  // Both return the step of the previous key once all its entries have been added.
-  std::optional<RewindStep> Add(const v1::ObjectInfo& entry);
-  std::optional<RewindStep> Finish();
-
- private:
-  const uint64_t to_unix_ms_;
-  std::optional<v1::ObjectInfo> newest_;
-  std::optional<v1::ObjectInfo> then_;  // the newest entry that is not after the time
-  uint64_t successor_unix_ms_ = 0;      // the modification time of the entry that was added last
-};
-
-// The same for an unversioned bucket. For each key it takes the object, if there is one, and then the deleted
-// entries, newest first. These must include all that were removed after the time. Pure.
-class UnversionedRewindPlanner {
- public:
-  explicit UnversionedRewindPlanner(uint64_t to_unix_ms) : to_unix_ms_(to_unix_ms) {}
-
-  void AddEntry(const v1::ObjectInfo& object) { current_ = object; }
+  void AddEntry(const v1::ObjectInfo& entry);
   void AddDeleted(const v1::DeletedEntry& deleted);
   // Returns the step of the key, and begins the next.
   RewindStep Finish(const std::string& key);
 
  private:
+  static constexpr uint64_t kNever = UINT64_MAX;
+
+  struct Entry {
+    uint64_t written_unix_ms = 0;
+    uint64_t newest_until_unix_ms = kNever;
+    uint64_t removed_unix_ms = kNever;
+    uint64_t restored_generation = 0;
+    std::unique_ptr<v1::ObjectInfo> object;  // null if newest_until_unix_ms is not after the time
+  };
+
+  Entry& Add(const v1::ObjectInfo& object, uint64_t removed_unix_ms);
+  // The key's newest entry at the time, of those that are known. Null: it had none.
+  const Entry* FindThen() const;
+
   const uint64_t to_unix_ms_;
-  std::optional<v1::ObjectInfo> current_;
-  std::optional<v1::DeletedEntry> first_removed_;  // after the time
+  std::optional<v1::ObjectInfo> newest_;
+  std::map<uint64_t, Entry, std::greater<>> entries_;  // by generation
 };
 
 // The step from a key's newest entry to the version `then`. Null: the key had no object.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,8 +19,9 @@ struct UndeleteOptions {
   std::optional<uint64_t> generation =
       std::nullopt;  // this deleted entry, whatever the other options say
   bool overwrite = false;
-  bool expired = false;        // also what lifecycle rules removed
-  bool all_versions = false;   // of a key that has lost them all
+  bool expired = false;  // also what lifecycle rules removed
+  // Of a key that has lost them all. With since_unix_ms, also the markers from before that time.
+  bool all_versions = false;
   bool keeps_markers = false;  // a hidden version is copied instead
 };
 
@@ -38,6 +40,7 @@ struct UndeleteStep {
   bool has_deleted = false;         // something of this key is deleted, replaced or hidden
   uint64_t current_generation = 0;  // of the object that the step expects; 0: none
   uint64_t current_bytes = 0;
+  bool stays_deleted = false;                // it had an object, and has none after the step
   std::vector<v1::ObjectInfo> entries = {};  // oldest first
   std::vector<v1::ObjectInfo> markers = {};  // oldest first
 };
@@ -61,9 +64,16 @@ class UndeletePlanner {
     bool has_deleted = false;
     // With all_versions: the deleted ones that are newer than any that was restored, newest first.
     std::vector<v1::ObjectInfo> missing;
-    uint64_t restored_generation = 0;  // what the newest restored one became
+    bool is_restored = false;  // its newest entry, as one of those
+    std::optional<v1::ObjectInfo>
+        purged_marker;  // the oldest that hid `wanted`, and was removed with it
+    std::map<uint64_t, v1::ObjectInfo> restored_markers;  // by the generation that they became
 
     bool exists() const { return markers.empty() && version.has_value(); }
+    // 0: it has no entry.
+    uint64_t newest_generation() const;
+    // Restoring a marker does not change this.
+    uint64_t DeletedUnixMs(const v1::ObjectInfo& marker) const;
   };
 
   bool Selects(const v1::DeletedEntry& deleted) const;

@@ -12,6 +12,7 @@
 #include "common/types/events.h"
 #include "common/types/history.h"
 #include "services/master/leader/propose_all.h"
+#include "services/master/metadata/kept_windows.h"
 
 namespace ballast::master {
 namespace {
@@ -23,7 +24,7 @@ constexpr size_t kHistoryCommandsMax = 8;
 constexpr uint64_t kExpiryDelayMs = 5000;
 // A first copy finds no more keys while a shard has this many that are not failing.
 constexpr uint64_t kScanAheadKeys = 1024;
-// Deleted entries give way when the metadata's disk has less free space than they take, and less than this.
+// The default window gives way when the metadata's disk has less free space than its entries take, and less than this.
 constexpr uint64_t kAmpleFreeBytes = GiB(1);
 
 }  // namespace
@@ -99,13 +100,11 @@ void HistoryLoop::PlanFor(const Shard& shard, bool needs_space,
     return command;
   };
   const DeletedEntries& deleted = shard.deleted();
-  const bool ends_all = needs_space && deleted.stored_bytes() > 0;
+  const bool ends_default = needs_space && RecordBytesThatGiveWay(deleted) > 0;
   if (default_window_ms_.has_value() && !deleted.states().empty() &&
-      (ends_all || deleted.HasDue(shard.ClockAt(proposer_.NowMs()), *default_window_ms_,
-                                  kExpiryDelayMs, shard.clock_periods()))) {
-    mlog::ExpireDeleted& expire = *add().mutable_expire_deleted();
-    expire.set_default_window_ms(*default_window_ms_);
-    expire.set_all(ends_all);
+      (ends_default || deleted.HasDue(shard.ClockAt(proposer_.NowMs()), *default_window_ms_,
+                                      kExpiryDelayMs, shard.clock_periods()))) {
+    add().mutable_expire_deleted()->set_default_window_ms(ends_default ? 0 : *default_window_ms_);
   }
   if (proposer_.feature_level() >= kStoredEventsLevel &&
       (!shard.events().queues().empty() || shard.stored_events().HasDiscarded())) {

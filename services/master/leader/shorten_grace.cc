@@ -2,12 +2,14 @@
 #include "services/master/leader/shorten_grace.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "services/master/leader/propose_all.h"
+#include "services/master/metadata/kept_windows.h"
 
 namespace ballast::master {
 namespace {
@@ -29,7 +31,25 @@ struct Shortening {
   absl::AnyInvocable<void(absl::Status)> done;
   bool keeps_windows = false;
   uint64_t due_until_ms = 0;
+  bool ends_only_default = false;
 };
+
+std::shared_ptr<Shortening> ForShortage(Proposer& proposer,
+                                        absl::AnyInvocable<void(absl::Status)> done) {
+  auto work = std::make_shared<Shortening>(Shortening{proposer, 0, {}, std::move(done)});
+  work->ends_only_default = proposer.feature_level() >= kKeptWindowsLevel;
+  return work;
+}
+
+// The first entry from `next` on that gives way, or else the end.
+DoomedList::Entries::const_iterator SkipKept(const DoomedList& doomed,
+                                             DoomedList::Entries::const_iterator next) {
+  for (; next != doomed.entries().end() && next->second.due_ms <= doomed.last_grace_due_ms();
+       ++next) {
+    if (GivesWay(next->second)) return next;
+  }
+  return doomed.entries().end();
+}
 
 void NextRound(const std::shared_ptr<Shortening>& work) {
   std::vector<mlog::Command> commands;
@@ -44,6 +64,7 @@ void NextRound(const std::shared_ptr<Shortening>& work) {
     command.mutable_shorten_grace()->set_grace_ms(work->grace_ms);
     command.mutable_shorten_grace()->set_keeps_windows(work->keeps_windows);
     command.mutable_shorten_grace()->set_due_until_ms(work->due_until_ms);
+    if (work->ends_only_default) command.mutable_undo();
     const size_t taken = std::min(part.entries, left);
     left -= taken;
     part.entries -= taken;
@@ -84,6 +105,22 @@ void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t gra
   NextRound(work);
 }
 
+void EndAllGraces(const MasterMachine& machine, Proposer& proposer,
+                  absl::AnyInvocable<void(absl::Status)> done) {
+  const std::shared_ptr<Shortening> work = ForShortage(proposer, std::move(done));
+  const uint64_t now_ms = proposer.NowMs();
+  machine.ForEachShard([&](const Shard& shard) {
+    const DoomedList& doomed = shard.doomed();
+    if (!shard.serving() || doomed.last_grace_due_ms() <= now_ms) return;
+    Shortening::Part& part = work->parts.emplace_back(Shortening::Part{shard.id()});
+    for (auto it = SkipKept(doomed, doomed.entries().begin()); it != doomed.entries().end();
+         it = SkipKept(doomed, std::next(it))) {
+      ++part.entries;
+    }
+  });
+  NextRound(work);
+}
+
 bool EndOldestGraces(const MasterMachine& machine, Proposer& proposer, uint64_t bytes,
                      absl::AnyInvocable<void(absl::Status)> done) {
   struct Cursor {
@@ -92,13 +129,14 @@ bool EndOldestGraces(const MasterMachine& machine, Proposer& proposer, uint64_t 
   };
   std::multimap<uint64_t, Cursor> next;  // of each shard, by due time
   const auto add = [&](Cursor cursor) {
-    if (cursor.entry == cursor.shard->doomed().first_retained()) return;
+    cursor.entry = SkipKept(cursor.shard->doomed(), cursor.entry);
+    if (cursor.entry == cursor.shard->doomed().entries().end()) return;
     next.emplace(cursor.entry->second.due_ms, cursor);
   };
   machine.ForEachShard([&](const Shard& shard) {
     if (shard.serving()) add({&shard, shard.doomed().entries().begin()});
   });
-  auto work = std::make_shared<Shortening>(Shortening{proposer, 0, {}, std::move(done)});
+  const std::shared_ptr<Shortening> work = ForShortage(proposer, std::move(done));
   std::map<ShardId, size_t> counts;
   uint64_t freed = 0;
   for (size_t i = 0; i < kOldestEntriesMax && freed < bytes && !next.empty(); ++i) {

@@ -17,8 +17,11 @@ namespace ballast::master {
 void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t grace_ms,
                   absl::AnyInvocable<void(absl::Status)> done, bool keeps_windows = false);
 
-// The same with a grace period of 0, but only for the entries that are due first, as many as free `bytes` on disks.
-// Returns whether those are all.
+// The same with a grace period of 0, for the entries that give way (metadata/kept_windows.h).
+void EndAllGraces(const MasterMachine& machine, Proposer& proposer,
+                  absl::AnyInvocable<void(absl::Status)> done);
+
+// Likewise, but only for those that are due first, as many as free `bytes` on disks. Returns whether those are all.
 bool EndOldestGraces(const MasterMachine& machine, Proposer& proposer, uint64_t bytes,
                      absl::AnyInvocable<void(absl::Status)> done);
 

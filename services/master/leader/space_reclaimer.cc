@@ -107,7 +107,7 @@ bool SpaceReclaimer::Step(SteadyTime since, uint64_t bytes) {
   if (logging_) return false;
   const MasterMachine& machine = leader_.machine();
   const MasterMachine::Doomed doomed = machine.SumDoomed();
-  if (doomed.handles == 0) return false;
+  if (doomed.last_grace_due_ms == 0) return false;  // nothing gives way
   const SteadyTime now = leader_.Now();
   const absl::Duration step_time = kRemovalDelay + ReportDelay();
   const bool takes_all = machine.SumDeletedRecordBytes() == 0 || step_time > kStepsTimeMax ||
@@ -134,7 +134,7 @@ bool SpaceReclaimer::EndGraces(uint64_t bytes, bool takes_all) {
     leader_.expiry.RunNow();
   });
   if (takes_all) {
-    ShortenGrace(machine, leader_.proposer(), 0, std::move(done));
+    EndAllGraces(machine, leader_.proposer(), std::move(done));
   } else {
     takes_all = EndOldestGraces(machine, leader_.proposer(), bytes, std::move(done));
   }
@@ -192,8 +192,7 @@ void SpaceReclaimer::OnRepairBlocked(uint64_t chunk_bytes) {
     if (took_all && now - repair_shortage_->since < kShortageBackoff) return;
     if (took_all || now - checked >= kRepairPause) repair_shortage_.reset();
   }
-  const MasterMachine::Doomed doomed = leader_.machine().SumDoomed();
-  if (doomed.last_due_ms <= doomed.last_grace_due_ms && !HasDeletedOnFullDisk(chunk_bytes)) return;
+  if (!HasDeletedOnFullDisk(chunk_bytes)) return;
   if (!repair_shortage_.has_value()) repair_shortage_ = Shortage{.since = now};
   if (Step(repair_shortage_->since, 0)) repair_shortage_ = Shortage{.since = now, .took_all = true};
 }

@@ -17,7 +17,7 @@ class Leader;
 struct ChunkStatus;
 
 // Ends the grace period of deleted objects when writes need their space, and knows whether space
-// is still being freed. Expiry and garbage collection do the deleting.
+// is still being freed. Expiry and garbage collection do the deleting. A bucket's own undo window is kept.
 //
 // While deleted objects can be restored, it takes those that are due first, in steps. A shortage that
 // lasts takes all of them, early enough for the writers that wait.
@@ -34,8 +34,7 @@ class SpaceReclaimer {
   // A writer has asked for it, perhaps because of another group. Entries that can be restored give way only if some
   // server is nearly full.
   void OnRequest();
-  // A repair lacks space. Starts if a full disk holds deleted objects, or if undo windows hold chunks beyond the grace
-  // period, but not within an hour after it took all.
+  // A repair lacks space. Starts if a full disk holds deleted objects, but not within an hour after it took all.
   void OnRepairBlocked(uint64_t chunk_bytes = 0);
   // The same, unless the chunk protects only deleted objects, whose undo matters more than their redundancy.
   void OnCopyBlocked(const ChunkStatus& chunk);

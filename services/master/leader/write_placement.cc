@@ -10,6 +10,7 @@
 #include "services/master/fleet/copyset_placement.h"
 #include "services/master/leader/leader.h"
 #include "services/master/maintenance/reclaimable_space.h"
+#include "services/master/metadata/kept_windows.h"
 
 namespace ballast::master {
 namespace {
@@ -97,12 +98,16 @@ std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
 }
 
 std::string Leader::RoomToCome() const {
-  const MasterMachine::Doomed doomed = machine().SumDoomed();
-  if (doomed.disk_bytes == 0) {
-    return "";
+  std::string text;
+  if (const uint64_t bytes = machine().SumDoomed().disk_bytes; bytes > 0)
+    absl::StrAppend(&text, "; ", FormatBytes(bytes), " of deleted objects are being reclaimed");
+  uint64_t kept = 0;
+  machine().ForEachShard([&](const Shard& shard) { kept += ObjectBytesThatStay(shard.deleted()); });
+  if (kept > 0) {
+    absl::StrAppend(&text, "; the undo windows of buckets hold ", FormatBytes(kept),
+                    ", which 'ballast free' erases");
   }
-  return absl::StrCat("; ", FormatBytes(doomed.disk_bytes),
-                      " of deleted objects are being reclaimed");
+  return text;
 }
 
 }  // namespace ballast::master

@@ -6,6 +6,7 @@
 
 #include "absl/algorithm/container.h"
 #include "common/base/byte_units.h"
+#include "common/types/buckets.h"
 #include "services/master/fleet/write_replicas.h"
 
 namespace ballast::master {
@@ -53,6 +54,7 @@ bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_
       shard_ = shard_.Next();
       after_draft_ = DraftId();
       tally_.reset();
+      deleted_.reset();
     } else if (scans_.empty()) {
       return false;
     } else if (!ContinueScan(scans_.front(), slice)) {
@@ -93,16 +95,18 @@ bool CopyCensus::CountInMemory(const Shard& shard, Slice& slice) {
     if (slice.spent()) return true;
   }
   after_draft_.reset();
-  if (summary_ && !tally_.has_value()) tally_.emplace(shard, slice.fleet.directory(), slice.policy);
-  if (tally_.has_value()) {
-    if (tally_->Step(shard, meter, slice.visits, slice.visits_max)) return true;
-    if (const std::optional<ChunkTally::Counts> counts = tally_->Objects()) {
-      for (const auto& [strength, objects] : *counts) Add(strength, objects);
-      result_.set_shards_counted(result_.shards_counted() + 1);
-      return false;
-    }
+  if (summary_ && !tally_.has_value()) {
+    tally_.emplace(shard, slice.fleet.directory(), slice.policy);
+    deleted_ = std::make_unique<DoomedCut>(shard.doomed());
   }
-  scans_.push_back({shard.id(), {}});
+  if (tally_.has_value() && tally_->Step(shard, meter, slice.visits, slice.visits_max)) return true;
+  scan_records_ += shard.doomed().size();
+  if (const auto counts = tally_.has_value() ? tally_->Objects() : std::nullopt) {
+    for (const auto& [strength, objects] : *counts) Add(strength, objects);
+    scans_.push_back({shard.id(), {}, std::move(deleted_)});
+    return false;
+  }
+  scans_.push_back({shard.id(), {}, std::make_unique<DoomedCut>(shard.doomed())});
   for (const ObjectTable* const table : {&shard.objects(), &shard.versions().records()}) {
     if (table->all_inline()) continue;
     scans_.back().tables.emplace_back(*table);
@@ -115,6 +119,15 @@ bool CopyCensus::ContinueScan(Scan& scan, Slice& slice) {
   const Shard* const shard = FindCountable(scan.shard, slice);
   if (shard == nullptr) return false;
   StrengthMeter meter(*shard, slice.fleet, failed_);
+  while (scan.deleted != nullptr) {
+    const std::optional<mlog::Doomed> entry = scan.deleted->Next();
+    if (!entry.has_value()) break;
+    CountDeleted(*shard, *entry, meter, slice);
+    ++slice.visits;
+    for (const mlog::Run& run : entry->chunks()) slice.visits += run.count();
+    if (slice.spent()) return true;
+  }
+  scan.deleted.reset();
   const auto visit = [&](const ObjectRecord& object, const ImageWriter*) {
     if (!object.chunks().empty()) Count(*shard, object, meter, slice);
     slice.visits += 1 + object.chunk_count();
@@ -171,21 +184,44 @@ void CopyCensus::CountDraft(const Shard& shard, const Draft& draft, StrengthMete
       wanted < ReplicasOfNextChunk(shard.drafts(), draft, slice.policy).wanted;
   Strength weakest;
   if (outdated) weakest.copies = weakest.devices = weakest.zones = static_cast<int>(wanted);
-  draft.ForEachSealedRun([&](const Draft::PositionedRun& part) {
-    MeasureRun(shard, part.run, wanted, std::nullopt, meter, weakest);
-  });
-  // Every crash leaves empty drafts behind, and one that has lost a chunk cannot be committed.
-  const bool counts = draft.sealed_count() > 0 || (outdated && draft.is_upload());
-  if (!counts) return;
+  Runs chunks;
+  draft.ForEachSealedRun([&](const Draft::PositionedRun& part) { chunks.push_back(part.run); });
+  for (const Run& run : chunks) MeasureRun(shard, run, wanted, std::nullopt, meter, weakest);
+  // Every crash leaves empty drafts behind.
+  if (draft.sealed_count() > 0 || (outdated && draft.is_upload()))
+    AddUnlessLost(shard, chunks, weakest, slice);
+}
+
+void CopyCensus::CountDeleted(const Shard& shard, const mlog::Doomed& entry, StrengthMeter& meter,
+                              const Slice& slice) {
+  if (entry.removing() || entry.undo() == mlog::Doomed::UNDO_UNSPECIFIED ||
+      entry.undo() == mlog::Doomed::UNDO_ENDED) {
+    return;
+  }
+  Runs chunks;
+  for (const mlog::Run& run : entry.chunks()) chunks.push_back({run.first_sequence(), run.count()});
+  // Its chunks may have been removed since the cut.
+  const std::optional<ChunkRecord> first = shard.chunks().GetChunk(chunks.front().first);
+  if (!first.has_value()) return;
+  const uint32_t wanted =
+      WantedNow(shard, slice.fleet.directory(), entry.replica_source(), first->wanted_replicas());
+  const ErasureProfile goal = slice.policy.ProfileOfBucket(BucketOfKey(entry.key()));
+  Strength weakest;
+  for (const Run& run : chunks) {
+    if (MeasureRun(shard, run, wanted, goal, meter, weakest) != run.count) return;
+  }
+  AddUnlessLost(shard, chunks, weakest, slice);
+}
+
+void CopyCensus::AddUnlessLost(const Shard& shard, const Runs& chunks, const Strength& weakest,
+                               const Slice& slice) {
   if (weakest.copies > 0) return Add(weakest, 1);
-  // One that only the caller's failed servers could complete is no unreadable object, but must keep
-  // them from stopping. It is counted in objects_by_zones[0] alone.
+  // What only the caller's failed servers have is no unreadable object, but must keep them from
+  // stopping. It is counted in objects_by_zones[0] alone.
   const std::set<ServerIndex> none;
   StrengthMeter with_all(shard, slice.fleet, none);
   Strength actual;
-  draft.ForEachSealedRun([&](const Draft::PositionedRun& part) {
-    MeasureRun(shard, part.run, wanted, std::nullopt, with_all, actual);
-  });
+  for (const Run& run : chunks) MeasureRun(shard, run, 1, std::nullopt, with_all, actual);
   if (actual.copies > 0) AddToHistogram(*result_.mutable_objects_by_zones(), 0, 1);
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <list>
+#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
@@ -17,7 +18,8 @@ namespace ballast::master {
 
 // Counts the copies of a group's objects for CountCopies, a bounded number of objects per step.
 // Objects that change meanwhile are counted at most once. The sealed chunks of an unfinished write or
-// part count as an object too, since they can be committed at any time. Concurrency: none.
+// part count as an object too, since they can be committed at any time, and so does a deleted entry
+// that can be restored. Concurrency: none.
 class CopyCensus {
  public:
   // Replicas on `failed` servers do not count, and their reports are not needed.
@@ -52,6 +54,7 @@ class CopyCensus {
   struct Scan {
     ShardId shard;
     std::list<ObjectCut> tables;
+    std::unique_ptr<DoomedCut> deleted;  // of the same moment; null: they are counted
   };
 
   // Null unless it is owned, and its replicas have been reported.
@@ -65,6 +68,11 @@ class CopyCensus {
   void Count(const Shard& shard, const ObjectRecord& object, StrengthMeter& meter,
              const Slice& slice);
   void CountDraft(const Shard& shard, const Draft& draft, StrengthMeter& meter, const Slice& slice);
+  void CountDeleted(const Shard& shard, const mlog::Doomed& entry, StrengthMeter& meter,
+                    const Slice& slice);
+  // For chunks that no object has. If they are lost, nothing is unreadable.
+  void AddUnlessLost(const Shard& shard, const Runs& chunks, const Strength& weakest,
+                     const Slice& slice);
   void Add(const Strength& strength, uint64_t objects);
 
   std::set<ServerIndex> failed_;
@@ -74,6 +82,7 @@ class CopyCensus {
   ShardId shard_;
   std::optional<DraftId> after_draft_ = DraftId();  // none: those of shard_ are counted
   std::optional<ChunkTally> tally_;                 // of shard_
+  std::unique_ptr<DoomedCut> deleted_;              // as they were when tally_ began
   std::list<Scan> scans_;                           // of shards before it
   size_t scan_records_ = 0;                         // added since there was no scan
 };

@@ -8,6 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "common/base/byte_units.h"
+#include "services/master/metadata/kept_windows.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -26,16 +27,18 @@ uint64_t SamplesFor(uint64_t part, uint64_t whole, uint64_t samples) {
                                    static_cast<double>(whole));
 }
 
-// All entries, or up to `count` that are spread over the due times.
+// Of the entries that give way: all, or up to `count` that are spread over the due times.
 std::vector<const DoomedEntry*> SampleDoomed(const DoomedList& list, uint64_t count) {
-  const uint64_t step_ms = list.size() - list.retained_count() <= count
-                               ? 0
-                               : (list.last_due_ms() - list.first_due_ms()) / count;
+  const uint64_t first_ms = list.first_grace_due_ms();
+  const uint64_t last_ms = list.last_grace_due_ms();
+  const uint64_t step_ms =
+      list.size() - list.retained_count() <= count ? 0 : (last_ms - first_ms) / count;
   std::vector<const DoomedEntry*> sample;
-  for (auto it = list.entries().begin(); it != list.entries().end() && sample.size() < count;) {
-    if (it->second.retained()) break;
-    if (DoomedList::DiskBytes(it->second) > 0) sample.push_back(&it->second);
-    const uint64_t next_ms = list.first_due_ms() + step_ms * sample.size();
+  for (auto it = list.entries().lower_bound({first_ms, Generation()});
+       it != list.entries().end() && it->second.due_ms <= last_ms && sample.size() < count;) {
+    if (GivesWay(it->second) && DoomedList::DiskBytes(it->second) > 0)
+      sample.push_back(&it->second);
+    const uint64_t next_ms = first_ms + step_ms * sample.size();
     it = next_ms > it->second.due_ms ? list.entries().lower_bound({next_ms, Generation()})
                                      : std::next(it);
   }

@@ -16,6 +16,7 @@ ballast_library(master_metadata
     shard_reconcile.cc
     deleted_entries.cc
     doomed_list.cc
+    kept_windows.cc
     draft_table.cc
     encryption_rules.cc
     event_backlog.cc

@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/kept_windows.h"
 
 namespace ballast::master {
 namespace {
@@ -38,7 +39,7 @@ DoomedEntry DoomedList::Take(Generation generation) {
 }
 
 void DoomedList::Count(const DoomedEntry& entry, int change) {
-  disk_bytes_ += DiskBytes(entry) * change;
+  if (GivesWay(entry)) disk_bytes_ += DiskBytes(entry) * change;
   if (!entry.removing && !entry.restorable()) expiring_bytes_ += entry.size_bytes * change;
   if (entry.retained()) {
     retained_count_ += change;

@@ -8,6 +8,7 @@
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
 #include "services/master/metadata/kept_ids.h"
+#include "services/master/metadata/kept_windows.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -182,7 +183,7 @@ MasterMachine::Counts MasterMachine::Count() const {
 uint64_t MasterMachine::SumDeletedRecordBytes() const {
   uint64_t bytes = 0;
   for (const auto& [id, slot] : shards_) {
-    if (slot->shard.owned()) bytes += slot->shard.deleted().stored_bytes();
+    if (slot->shard.owned()) bytes += RecordBytesThatGiveWay(slot->shard.deleted());
   }
   return bytes;
 }

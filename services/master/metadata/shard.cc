@@ -13,6 +13,7 @@
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/kept_windows.h"
 
 // What is common to all commands, and those about objects and sessions. Drafts: shard_writes.cc;
 // images: shard_image.cc.
@@ -144,6 +145,14 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
                    now_ms);
       return {};
     case mlog::Command::kShortenGrace:
+      if (command.has_undo()) {
+        const auto own_window_ms = [this](const DoomedEntry& entry) {
+          return deleted_.RemainingMs(auxiliary_, entry.key, entry.generation, lock_clock_ms_,
+                                      /*default_window_ms=*/0, clock_periods_);
+        };
+        EndDefaultWindows(doomed_, now_ms, command.shorten_grace().due_until_ms(), own_window_ms);
+        return {};
+      }
       doomed_.DueBy(SaturatingAdd(now_ms, command.shorten_grace().grace_ms()),
                     command.shorten_grace().keeps_windows(),
                     command.shorten_grace().due_until_ms());

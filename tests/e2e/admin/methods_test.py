@@ -20,7 +20,7 @@ JWKS = """{"keys": [{"kty": "EC", "crv": "P-256", "x": "axfR8uEsQkf4vOblY6RA8ncD
                     "y": "T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}]}"""
 
 
-def scenario(disk, public_key):
+def scenario(disk, public_key, empty_unix_ms):
     """(method, request, code). Those that fail need more than one machine, and have tests of their own."""
     return [
         ("Describe", {}),
@@ -126,7 +126,7 @@ def scenario(disk, public_key):
         ("ListDeletedObjects", {"target": "files"}),
         ("ListDeletedBuckets", {}),
         ("Undelete", {"target": "files"}),
-        ("Rewind", {"target": "files", "to_unix_ms": 1}),
+        ("Rewind", {"target": "files", "to_unix_ms": empty_unix_ms}),
         ("CreateSnapshot", {"bucket": "files", "name": "empty"}),
         ("ListSnapshots", {}),
         ("AddView", {"name": "earlier", "bucket": "files", "snapshot": "empty"}),
@@ -190,7 +190,10 @@ class MethodsTest(AdminCase):
             ["openssl", "ecparam", "-name", "prime256v1", "-genkey"], capture_output=True, check=True
         ).stdout
         public_key = subprocess.run(["openssl", "pkey", "-pubout"], input=key, capture_output=True, check=True).stdout
-        steps = scenario(str(self.scratch / "disk2"), public_key.decode())
+        s3.put_object(Bucket="files", Key="gone")
+        s3.delete_object(Bucket="files", Key="gone")
+        created_unix_ms = json.loads(self.call("ballast", "bucket", "usage", "--json"))["buckets"][0]["created_unix_ms"]
+        steps = scenario(str(self.scratch / "disk2"), public_key.decode(), created_unix_ms)
         self.assertEqual({step[0] for step in steps} | {"AddDisk", "FollowLog", "Trace"}, set(admin_methods()))
         results = {}
         for name, request, *code in steps:
@@ -215,7 +218,7 @@ class MethodsTest(AdminCase):
     def test_every_method_by_grpc(self):
         results = self.run_scenario(self.grpc(), "grpc")
         self.assertEqual(results["GetBucket"][0].quota_bytes, 1 << 30)
-        self.assertEqual(results["Rewind"][-1].result.deleted, 3)
+        self.assertEqual(results["Rewind"][-1].result.deleted, 4)
         self.assertEqual(self.grpc().admin("AddDisk", {"path": str(self.scratch / "disk3")}).code, "OK")
         self.assertEqual(self.grpc().admin("Trace", limit=1).responses[0].event, "keepalive")
         self.assertEqual(len(self.grpc().admin("FollowLog", limit=1).responses), 1)

@@ -3,8 +3,6 @@
 
 import concurrent.futures
 import datetime
-import os
-import pty
 import time
 import unittest
 
@@ -59,18 +57,10 @@ class CommandsTest(VersionsCase):
         self.write(b"gone", "gone")
         self.s3.delete_object(Bucket=self.bucket, Key="gone")
         rewind, entries = ("rewind", self.bucket, "--to", "2020-01-01"), self.entries()
-        ours, terminal = pty.openpty()
-        self.addCleanup(os.close, ours)
-        self.addCleanup(os.close, terminal)
-        refused = self.cluster.ballast(*rewind, check=False, stdin=terminal)
-        self.assertEqual(refused.returncode, 1)
-        self.assertIn("before the bucket was created", refused.stderr)
-        self.assertIn("1 deleted", self.ballast(*rewind, "--dry-run"))
+        for flags in [], ["--dry-run"]:
+            self.assertIn("before the bucket was created", self.ballast(*rewind, *flags, status=1))
         self.assertEqual(self.entries(), entries)
-        self.cluster.ballast(*rewind, "--force", stdin=terminal)
-        self.assertEqual(self.state(), {})
-        self.write(b"new", "new")
-        self.assertIn("before the bucket was created", self.cluster.ballast(*rewind, input="").stderr)
+        self.ballast(*rewind, "--force")
         self.assertEqual(self.state(), {})
 
         def backdate(params, **_):
@@ -80,7 +70,7 @@ class CommandsTest(VersionsCase):
         self.s3.meta.events.register("before-call.s3.PutObject", backdate)
         self.addCleanup(self.s3.meta.events.unregister, "before-call.s3.PutObject", backdate)
         self.write(b"imported", "old")
-        self.cluster.ballast(*rewind, stdin=terminal)
+        self.ballast(*rewind)
         self.assertEqual(list(self.state()), ["old"])
 
     def test_a_rewind_does_not_publish_what_the_bucket_blocks(self):
@@ -104,6 +94,7 @@ class CommandsTest(VersionsCase):
         self.assertIn("no such version", self.ballast("stat", key, "--version-id", "00000000000000ff", status=1))
 
     def test_a_rewind_reports_what_is_gone_and_refuses_bad_input(self):
+        self.ballast("bucket", "undo", self.bucket, "0")
         self.versioning("Enabled")
         self.write(b"1")
         gone = self.write(b"2")

@@ -113,7 +113,7 @@ class UndeleteTest(UndoCase):
         then = self.moment()
         self.ballast("rm", "--now", f"{self.bucket}/k")
         self.assertEqual(self.deleted(), [("k", "replaced")])
-        self.assertEqual(self.undelete()["restored"], 0)
+        self.assertIn("nothing to restore", self.ballast("undelete", self.bucket, status=1))
         self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", then, status=1))
 
     def test_quotas_and_blocked_acls_are_respected(self):
@@ -135,7 +135,7 @@ class UndeleteTest(UndoCase):
         poll_until(lambda: not self.keys(), SECONDS, "the expiration")
         self.s3.delete_bucket_lifecycle(Bucket=self.bucket)
         self.assertEqual(self.deleted(), [("k", "expired")])
-        self.assertEqual(self.undelete()["restored"], 0)
+        self.assertIn("nothing to restore", self.ballast("undelete", self.bucket, status=1))
         self.undelete("", "--expired")
         self.assertEqual(self.read(), b"old")
 
@@ -363,7 +363,6 @@ class NoSpaceTest(SmallDiskCase):
 class FullDiskTest(SmallDiskCase):
 
     def test_deleted_objects_give_way_and_the_reach_says_so(self):
-        self.window("7d")
         self.write(b"kept", "small")
         self.write(os.urandom(4 * MIB))
         then, reach = self.moment(), self.window()["complete_from_unix_ms"]
@@ -374,10 +373,31 @@ class FullDiskTest(SmallDiskCase):
         self.assertGreater(state["complete_from_unix_ms"], reach)
         self.assertLess(state["deleted_bytes"], 64 * MIB)
         self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", then, status=1))
-        self.assertIn("may no longer be kept", self.ballast("undelete", self.bucket))
+        self.assertIn("may no longer be kept", self.ballast("undelete", self.bucket, status=1))
         self.assertTrue(self.contents() == {"small": b"kept", "k": data})
         self.ballast("rewind", self.bucket, "--to", time_text(state["complete_from_unix_ms"]))
         self.assertEqual(len(self.read()), 4 * MIB)
+
+
+class KeptWindowTest(SmallDiskCase):
+
+    def test_an_upload_that_cannot_fit_ends_no_window_and_a_full_disk_only_the_default(self):
+        self.window("7d")
+        self.s3.create_bucket(Bucket="default")
+        data = os.urandom(4 * MIB)
+        for bucket in self.bucket, "default":
+            self.s3.put_object(Bucket=bucket, Key="k", Body=data)
+            self.s3.delete_object(Bucket=bucket, Key="k")
+        (self.scratch / "large").write_bytes(data * 18)
+        self.assertIn("the object needs 72", self.ballast("put", self.scratch / "large", "default/large", status=1))
+        self.assertEqual(len(self.json("deleted", "default")), 1)
+
+        for number in range(16):
+            if (code := error_code(self.s3.put_object, Bucket="default", Key=str(number), Body=data)) != "ok":
+                break
+        self.assertEqual((code, self.json("deleted", "default")), ("InsufficientStorage", []))
+        self.assertEqual(self.undelete()["restored"], 1)
+        self.assertTrue(self.read() == data)
 
 
 @needs_wrong_clock

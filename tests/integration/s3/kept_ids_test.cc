@@ -83,6 +83,7 @@ TEST_F(KeptIdsTest, EveryRequestTakesAndShowsThem) {
 }
 
 TEST_F(KeptIdsTest, ARepeatedRewindRecognizesItsCopy) {
+  store_.Admin("SetUndoWindow", {{"bucket", name_}, {"window", "0"}});  // it forgets the marker
   root_.Delete(At(kMarker)).Must();
   root_.Put(key_, "later").Must();
   for (const int restored : {1, 0}) {

@@ -101,8 +101,8 @@ TEST_F(LimitedRightsTest, AResourceLimitsAdminMethodsToItsBucket) {
       const Reply reply = team.Admin(method, request);
       EXPECT_EQ(reply.status, bucket == own ? 200 : 403) << reply;
     };
-    expect("Rewind", {{"target", bucket}, {"snapshot", "s"}});
     expect("Undelete", {{"target", bucket + "/a"}});
+    expect("Rewind", {{"target", bucket}, {"snapshot", "s"}});
     expect("ListDeletedObjects", {{"target", bucket}});
     expect("SetUndoWindow", {{"bucket", bucket}, {"window", "1h"}});
     expect("RemoveView", {{"name", bucket + "-view"}});

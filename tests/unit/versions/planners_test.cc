@@ -89,10 +89,12 @@ TEST(ExpiryPlannerTest, AVersionIsNotNoncurrentBeforeItWasWritten) {
 TEST(RewindPlannerTest, UndoesABackdatedWrite) {
   std::vector<v1::ObjectInfo> entries = Entries({2, 1, 10});
   entries[2].set_noncurrent_unix_ms(20 * kDayMs);  // when the other two arrived
+  entries[1].set_generation(11);
+  entries[0].set_generation(12);
   for (const uint64_t day : {15, 25}) {
     RewindPlanner planner(day * kDayMs);
-    for (const v1::ObjectInfo& entry : entries) planner.Add(entry);
-    const RewindStep step = planner.Finish().value();
+    for (const v1::ObjectInfo& entry : entries) planner.AddEntry(entry);
+    const RewindStep step = planner.Finish("b/k");
     EXPECT_EQ(step.kind, day == 15 ? RewindStep::Kind::kRestore : RewindStep::Kind::kUnchanged);
     EXPECT_EQ(step.version.version_id(), day == 15 ? 10 : 0);
   }
@@ -155,8 +157,8 @@ TEST(ExpiryPlannerTest, WhatIsNotUnderstoodIsRefused) {
 
 std::string RewindTo(int day, const std::vector<v1::ObjectInfo>& entries) {
   RewindPlanner planner(day * kDayMs);
-  for (const v1::ObjectInfo& entry : entries) EXPECT_FALSE(planner.Add(entry).has_value());
-  const RewindStep step = planner.Finish().value();
+  for (const v1::ObjectInfo& entry : entries) planner.AddEntry(entry);
+  const RewindStep step = planner.Finish("b/k");
   constexpr const char* kNames[] = {"unchanged", "restore", "delete", "lost"};
   return absl::StrCat(kNames[static_cast<int>(step.kind)], " ", step.version.version_id(), " over ",
                       step.current_generation);

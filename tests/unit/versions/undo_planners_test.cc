@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "gateway/s3/model/last_deletion.h"
 #include "gateway/s3/model/rewind_planner.h"
 #include "gateway/s3/model/undelete_planner.h"
 #include "gateway/s3/model/undo_window.h"
@@ -57,7 +58,7 @@ auto PlanOneKey(Planner planner, const Live& live, const Gone& gone) {
 }
 
 std::string RewindTo(uint64_t unix_ms, const Live& live, const Gone& gone) {
-  const RewindStep step = PlanOneKey(UnversionedRewindPlanner(unix_ms), live, gone);
+  const RewindStep step = PlanOneKey(RewindPlanner(unix_ms), live, gone);
   if (step.kind == RewindStep::Kind::kUnchanged) return "unchanged";
   if (step.kind == RewindStep::Kind::kDelete)
     return absl::StrCat("delete ", step.current_generation);
@@ -163,6 +164,38 @@ TEST(UndeletePlannerTest, RestoresAllVersionsInOrderAndContinuesAfterAnInterrupt
   EXPECT_EQ(UndeleteWith({.all_versions = true}, {WrittenAt(100)}, gone), "restore 20 30");
   EXPECT_EQ(UndeleteWith({.all_versions = true}, {WrittenAt(101), WrittenAt(100)}, gone),
             "occupied 30");
+}
+
+TEST(UndeletePlannerTest, AHiddenKeyReturnsOnlyBehindItsMarker) {
+  Gone gone = {DeletedAt(90, MarkerAt(20)), DeletedAt(90, WrittenAt(10))};
+  EXPECT_EQ(UndeleteWith({.since_unix_ms = 21, .purged_since_unix_ms = 21}, {}, gone), "none");
+  EXPECT_EQ(UndeleteWith({.since_unix_ms = 20, .purged_since_unix_ms = 20}, {}, gone),
+            "restore 10");
+  const UndeleteOptions all = {
+      .since_unix_ms = 21, .purged_since_unix_ms = 21, .all_versions = true};
+  EXPECT_EQ(UndeleteWith(all, {}, gone), "restore 10 20");
+  gone[1].set_restored_generation(100);
+  EXPECT_EQ(UndeleteWith(all, {WrittenAt(100)}, gone), "restore 20");
+  gone[0].set_restored_generation(101);
+  EXPECT_EQ(UndeleteWith(all, {MarkerAt(101), WrittenAt(100, 101)}, gone), "done");
+}
+
+TEST(LastDeletionTest, BeginsAfterTheLastPause) {
+  const auto begin = [](const Live& live, const Gone& gone, uint64_t until = UINT64_MAX) {
+    LastDeletion last(until);
+    for (const v1::ObjectInfo& entry : live) last.AddEntry(entry);
+    for (const v1::DeletedEntry& entry : gone) last.AddDeleted(entry);
+    last.FinishKey();
+    return last.BeginUnixMs().value_or(0);
+  };
+  const Gone gone = {ReplacedAt(500'000, WrittenAt(4)), DeletedAt(120'000, WrittenAt(3)),
+                     DeletedAt(100'000, WrittenAt(2)), DeletedAt(70'000, WrittenAt(1))};
+  EXPECT_EQ(begin({WrittenAt(5)}, {}), 0u);
+  EXPECT_EQ(begin({}, gone), 100'000u);
+  EXPECT_EQ(begin({}, gone, 99'999), 70'000u);
+  EXPECT_EQ(begin({MarkerAt(99'000)}, gone), 70'000u);
+  EXPECT_EQ(begin({}, {DeletedAt(900'000, MarkerAt(200'000))}), 200'000u);
+  EXPECT_EQ(begin({MarkerAt(900'000)}, {DeletedAt(800'000, MarkerAt(200'000), 900'000)}), 200'000u);
 }
 
 TEST(UndoWindowTest, AnEntryBelongsToTheBucketThatHadTheName) {

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <unistd.h>
-
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -56,59 +54,35 @@ absl::Status PrintRewindResult(client::Command& command, const RewindFlags& flag
   json.erase("examined");
   return client::PrintEither(
       command, admin::JsonText(json),
-      absl::StrCat(flags.dry_run ? "dry run to " : "rewound to ",
+      absl::StrCat(flags.dry_run          ? "dry run to "
+                   : totals.failed() == 0 ? "rewound to "
+                                          : "incomplete rewind to ",
                    by_time ? time : "snapshot " + flags.snapshot, ": ", totals.restored(),
                    " restored (", FormatBytes(totals.copied_bytes()), "), ", totals.deleted(),
                    " deleted, ", totals.unchanged(), " unchanged, ", totals.failed(), " failed",
                    flags.dry_run ? "; nothing was changed\n" : "\n"));
 }
 
-absl::StatusOr<api::RewindResponse::Totals> PreviewRewind(client::Command& command,
-                                                          const std::string& target,
-                                                          int64_t to_unix_ms) {
-  api::RewindRequest request;
-  request.set_target(target);
-  request.set_to_unix_ms(to_unix_ms);
-  request.set_dry_run(true);
-  api::RewindResponse::Totals totals;
-  RETURN_IF_ERROR(
-      command.Follow<api::RewindResponse>(request, [&](const api::RewindResponse& response) {
-        if (response.has_result()) totals = response.result();
-        return absl::OkStatus();
-      }));
-  return totals;
-}
-
-// Catches a mistyped time. The bucket's age alone does not show one: imported and replicated versions can be older.
-absl::Status CheckRewindTime(client::Command& command, const RewindFlags& flags) {
+// The server refuses a time before the bucket and all its objects. The bucket was as empty when it was created.
+absl::StatusOr<absl::Time> ForcedTime(client::Command& command, const RewindFlags& flags) {
   api::GetBucketRequest get;
   get.set_bucket(flags.target.substr(0, flags.target.find('/')));
-  const absl::StatusOr<api::Bucket> bucket = command.Call<api::Bucket>(get);
-  // The rewind reports a missing bucket, and needs no right to read its usage.
-  if (!bucket.ok()) {
-    return absl::IsUnavailable(bucket.status()) ? bucket.status() : absl::OkStatus();
-  }
-  const absl::Time created = absl::FromUnixMillis(static_cast<int64_t>(bucket->created_unix_ms()));
-  if (bucket->versioning() != "enabled" || flags.time >= created) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto wanted,
-                   PreviewRewind(command, flags.target, absl::ToUnixMillis(flags.time)));
-  if (wanted.restored() != 0 || wanted.deleted() == 0) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto all, PreviewRewind(command, flags.target, 0));
-  if (wanted.deleted() < all.deleted()) return absl::OkStatus();
-  const std::string problem =
-      absl::StrCat("the time is before the bucket was created (",
-                   absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", created, absl::UTCTimeZone()),
-                   "), so every selected object gets a delete marker");
-  // Scripts for earlier releases keep working.
-  if (!flags.dry_run && ::isatty(STDIN_FILENO) != 0) {
-    return absl::FailedPreconditionError(problem + "; check the time, or add --force");
-  }
-  client::Note(problem);
-  return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto bucket, command.Call<api::Bucket>(get));
+  const absl::Time created = absl::FromUnixMillis(static_cast<int64_t>(bucket.created_unix_ms()));
+  if (bucket.versioning() != "enabled" || flags.time >= created) return flags.time;
+  api::RewindRequest preview;
+  preview.set_target(flags.target);
+  preview.set_to_unix_ms(absl::ToUnixMillis(flags.time));
+  preview.set_dry_run(true);
+  const absl::Status status = command.Follow<api::RewindResponse>(
+      preview, [](const api::RewindResponse&) { return absl::OkStatus(); });
+  return absl::IsFailedPrecondition(status) ? created : flags.time;
 }
 
-absl::Status RunRewind(client::Command& command, const RewindFlags& flags) {
-  if (flags.snapshot.empty() && !flags.force) RETURN_IF_ERROR(CheckRewindTime(command, flags));
+absl::Status RunRewind(client::Command& command, RewindFlags flags) {
+  if (flags.snapshot.empty() && flags.force) {
+    ASSIGN_OR_RETURN(flags.time, ForcedTime(command, flags));
+  }
   api::RewindRequest request;
   request.set_target(flags.target);
   request.set_snapshot(flags.snapshot);

@@ -36,6 +36,7 @@ struct UndoFlags {
   std::string since;
   std::string id;
   std::string bucket_id;
+  bool last = false;
   bool recursive = false;
   bool overwrite = false;
   bool expired = false;
@@ -166,7 +167,7 @@ absl::Status RunUndelete(client::Command& command, const UndoFlags& flags) {
                     (!absl::EndsWith(flags.target, "/") || !flags.id.empty()));
   request.set_since_unix_ms(flags.since_unix_ms);
   request.set_bucket_id(flags.bucket_id);
-  request.set_id(flags.id);
+  request.set_id(flags.last ? "last" : flags.id);
   request.set_overwrite(flags.overwrite);
   request.set_expired(flags.expired);
   request.set_all_versions(flags.all_versions);
@@ -190,6 +191,8 @@ absl::Status CheckUndoFlags(UndoFlags& flags, const std::set<std::string>& given
       (given.contains("--bucket-id") && flags.bucket_id.empty())) {
     return client::Misuse("the id is empty");
   }
+  if (flags.last && (given.contains("--since") || given.contains("--id")))
+    return client::Misuse("--last excludes --since and --id");
   if (given.contains("WINDOW")) RETURN_IF_ERROR(ParseUndoWindow(flags.window).status());
   if (given.contains("--since")) {
     ASSIGN_OR_RETURN(const absl::Time since, ParseRewindTime(flags.since, RealClock().WallNow(),
@@ -221,8 +224,8 @@ void AddUndoVerbs(client::Verbs& verbs) {
           "A duration such as 12h or 7d; 0 erases at once; default follows the setting grace",
           false)
       .Footer(
-          "A shorter window also erases what is kept now. Deleted objects give way when space is "
-          "needed.\n"
+          "A shorter window also erases what is kept now. Only the default window gives way when "
+          "space is needed.\n"
           "Example: ballast bucket undo photos 7d");
   verbs
       .Add(
@@ -245,6 +248,9 @@ void AddUndoVerbs(client::Verbs& verbs) {
       .Bool("-r,--recursive", &flags->recursive, "Treat KEY as a prefix")
       .Environment("")
       .String("--since", &flags->since, since_help)
+      .Environment("")
+      .Bool("--last", &flags->last,
+            "Only undo the last deletion, with all versions (default for a deleted bucket)")
       .Environment("")
       .String("--id", &flags->id, "An earlier content of the key, as listed by 'ballast deleted'")
       .Environment("")

@@ -10,6 +10,7 @@ import { deleteObject, downloadObject, restoreVersion } from "../../s3/objects";
 import type { ObjectRef, Query } from "../../s3/target";
 import { confirm, ErrorAlert, formatBytes, formatTime, notifyError } from "../../ui";
 import { BUCKETS, useBucketLock, useChange, useVersioning } from "../queries";
+import { RestoreButton } from "../undo/RestoreButton";
 import { useUndoNotice } from "../undo/window";
 
 const PAGE_VERSIONS = 50;
@@ -91,9 +92,7 @@ export function Versions({ bucket, objectKey: key, onShow, onChange }: Props) {
         <Table.Td className="fit-cell">
           <Group gap={4} wrap="nowrap" justify="flex-end" miw="max-content">
             {!read_only && !isDeleteMarker && !isLatest && (
-              <Button size="compact-xs" variant="default" disabled={change.isPending} onClick={() => restore(version)}>
-                Restore
-              </Button>
+              <RestoreButton disabled={change.isPending} run={() => restore(version)} />
             )}
             {!isDeleteMarker && (
               <ActionIcon

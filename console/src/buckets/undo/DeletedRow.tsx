@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Button } from "@mantine/core";
 import { IconCheck } from "@tabler/icons-react";
 import type { ReactNode } from "react";
+import { RestoreButton } from "./RestoreButton";
 
 interface Props {
   name: ReactNode;
@@ -25,17 +25,7 @@ export function DeletedRow({ name, children, restored, restore }: Props) {
         )}
       </div>
       <div className="deleted-details">{children}</div>
-      {restore && (
-        <Button
-          size="compact-xs"
-          variant="default"
-          aria-label={`Restore ${restore.label}`}
-          disabled={restore.disabled}
-          onClick={restore.run}
-        >
-          Restore
-        </Button>
-      )}
+      {restore && <RestoreButton {...restore} />}
     </li>
   );
 }

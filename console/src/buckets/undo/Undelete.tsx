@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Checkbox, Text, TextInput } from "@mantine/core";
+import { Checkbox, Group, Radio, Text, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
@@ -24,23 +24,22 @@ export function openUndelete(props: Props) {
 
 function Undelete({ bucket, prefix: firstPrefix = "", versioned, bucketId }: Props) {
   const [prefix, setPrefix] = useInputState(firstPrefix);
+  const [scope, setScope] = useState("last");
   const [since, setSince] = useState("");
   const [expired, setExpired] = useInputState(false);
-  const [allVersions, setAllVersions] = useInputState(false);
   const request = {
     target: `${bucket}/${prefix}`,
     bucket_id: bucketId,
-    since_unix_ms: since ? Date.parse(since) : undefined,
-    expired,
-    all_versions: allVersions,
+    ...(scope === "last"
+      ? { id: "last" }
+      : { since_unix_ms: since ? Date.parse(since) : 1, expired, all_versions: versioned }),
   };
   return (
     <BulkForm bucket={bucket} action="Restore" request={request} call={(...call) => streamAdmin("Undelete", ...call)}>
       <Text size="sm">
         {bucketId
-          ? "The bucket comes back with its settings, and with the deleted objects that are still kept."
-          : "Deleted objects come back with their last content. Keys that have an object now are skipped."}
-        {versioned && " This includes objects behind a delete marker, however old it is."}
+          ? "The bucket comes back with its settings, objects and versions."
+          : "Deleted objects come back as they were. Keys that have an object now are skipped."}
       </Text>
       <TextInput
         label="Prefix"
@@ -49,15 +48,22 @@ function Undelete({ bucket, prefix: firstPrefix = "", versioned, bucketId }: Pro
         value={prefix}
         onChange={setPrefix}
       />
-      <TimeField label="Deleted since" description="Leave it empty for any time." value={since} onChange={setSince} />
-      <Checkbox label="Also what lifecycle rules removed" checked={expired} onChange={setExpired} />
-      {versioned !== false && (
-        <Checkbox
-          label="Also earlier versions"
-          description="Of objects whose versions were all deleted, in a versioned bucket."
-          checked={allVersions}
-          onChange={setAllVersions}
-        />
+      <Radio.Group label="What to restore" value={scope} onChange={setScope}>
+        <Group mt={4}>
+          <Radio value="last" label="The last deletion" />
+          <Radio value="all" label="Everything deleted" />
+        </Group>
+      </Radio.Group>
+      {scope === "all" && (
+        <>
+          <TimeField
+            label="Deleted since"
+            description="Leave it empty for any time."
+            value={since}
+            onChange={setSince}
+          />
+          <Checkbox label="Also what lifecycle rules removed" checked={expired} onChange={setExpired} />
+        </>
       )}
     </BulkForm>
   );

@@ -52,7 +52,7 @@ function WindowForm({ bucket, state }: { bucket: string; state: UndoState }) {
         <Form onSubmit={submit}>
           <TextInput
             label="New window"
-            description="Such as 12h, 7d or default; 0 erases at once. It ends early if the store needs the space."
+            description="Such as 12h, 7d or default; 0 erases at once. Only the default ends early for lack of space."
             required
             withAsterisk={false}
             autoCapitalize="none"

@@ -25,5 +25,6 @@ export function useUndoNotice(bucket: string, where = "under “Deleted data”"
   const windowMs = data[0]?.undo?.window_ms;
   if (!windowMs) return "This cannot be undone.";
   const who = role === "admin" ? "You" : "An administrator";
-  return `${who} can undo this ${where} for up to ${windowText(windowMs)}, or less if the store needs the space.`;
+  const early = data[0]?.undo?.is_default ? ", or less if the store needs the space" : "";
+  return `${who} can undo this ${where} for up to ${windowText(windowMs)}${early}.`;
 }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <filesystem>
+
 #include "absl/time/clock.h"
 #include "tests/integration/s3/handlers/handler_case.h"
 
@@ -104,6 +106,132 @@ TEST_F(UndoTest, AnUnversionedBucketIsRewoundBackAndForth) {
   }
   ExpectFailure(Call("Rewind", {{"to_unix_ms", then - 7'200'000}}), "reaches back only");
   EXPECT_TRUE(ReadAll() == good);
+}
+
+TEST_F(UndoTest, ARewindToBeforeTheBucketAndItsObjectsIsRefused) {
+  EnableVersioning();
+  Write("k", "new");
+  ExpectFailure(Call("Rewind", {{"to_unix_ms", 5000}}), "before the bucket was created");
+  root_.Put(bucket_ + "/imported", "old", {{"x-amz-ballast-modified-ms", "5000"}}).Must();
+  ExpectFailure(Call("Rewind", {{"to_unix_ms", 4999}}), "before the bucket was created");
+  TotalsOf(Call("Rewind", {{"to_unix_ms", 5000}}));
+  EXPECT_EQ(ReadAll(), (Contents{{"imported", "old"}}));
+}
+
+TEST_F(UndoTest, ARewindBeyondTheWindowDeletesNothingThatMayHaveReplacedAnObject) {
+  SetWindow("0");
+  Write("k", "first");
+  const int64_t then = MomentUnixMs();
+  Write("k", "second");
+  EnableVersioning();
+  EXPECT_EQ(Call("Rewind", {{"to_unix_ms", then}}).json().back().at("result").at("failed"), 1);
+  EXPECT_EQ(Read("k"), "second");
+}
+
+TEST_F(UndoTest, ARewindStoresNoPlaintextInAnEncryptedBucket) {
+  const Contents plain = {{"erased", ContentOfSize(70'000)}, {"hidden", ContentOfSize(70'001)}};
+  WriteAll(plain);
+  const int64_t then = MomentUnixMs();
+  Remove({"erased"});
+  EnableVersioning();
+  Remove({"hidden"});
+  root_
+      .Put(bucket_ + "?encryption",
+           "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>"
+           "<SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule>"
+           "</ServerSideEncryptionConfiguration>")
+      .Must();
+  for (const int restored : {2, 0})
+    EXPECT_EQ(TotalsOf(Call("Rewind", {{"to_unix_ms", then}})).at("restored"), restored);
+  EXPECT_TRUE(ReadAll() == plain);
+  for (const auto& [key, content] : plain)
+    EXPECT_EQ(root_.Head(bucket_ + "/" + key).Header("x-amz-server-side-encryption"), "AES256");
+  EXPECT_EQ(root_.Get(bucket_ + "?versions&prefix=erased").XmlAll("Key").size(), 1U);
+}
+
+TEST_F(UndoTest, ABucketReturnsWithItsVersionsAndWithoutWhatWasDeletedEarlier) {
+  EnableVersioning();
+  for (const char* content : {"1", "2"}) WriteAll({{"kept", content}, {"unwanted", content}});
+  root_.Delete(bucket_ + "/unwanted", {{"x-amz-ballast-modified-ms", "5000"}}).Must();
+  const Reply listed = root_.Get(bucket_ + "?versions");
+  const Strings keys = listed.XmlAll("Key");
+  for (size_t i = 0; i < keys.size(); ++i)
+    root_.Delete(bucket_ + "/" + keys[i] + "?versionId=" + listed.XmlAll("VersionId")[i]).Must();
+  root_.Delete(bucket_).Must();
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    EXPECT_THAT(Call("Undelete").Must().body, ::testing::HasSubstr("1 object that was deleted"));
+    EXPECT_EQ(ReadAll(), (Contents{{"kept", "2"}}));
+    EXPECT_EQ(root_.Get(bucket_ + "?versions").XmlAll("Key"), keys);
+  }
+  Remove({"kept"});
+  TotalsOf(Call("Undelete", {{"since_unix_ms", 1}}));
+  EXPECT_EQ(ReadAll(), (Contents{{"kept", "2"}, {"unwanted", "2"}}));
+}
+
+TEST_F(UndoTest, TheLastDeletionOfAFolderIsUndoneAlone) {
+  EnableVersioning();
+  WriteAll({{"d/kept", "1"}, {"d/unwanted", "2"}});
+  const Json request = {{"target", name_ + "/d/"}, {"id", "last"}};
+  ExpectFailure(Call("Undelete", request), "nothing to restore");
+  root_.Delete(bucket_ + "/d/unwanted", {{"x-amz-ballast-modified-ms", "5000"}}).Must();
+  Remove({"d/kept"});
+  TotalsOf(Call("Undelete", request));
+  ExpectFailure(Call("Undelete", request), "nothing to restore");
+  EXPECT_EQ(ReadAll(), (Contents{{"d/kept", "1"}}));
+}
+
+TEST_F(UndoTest, ACopyKeepsTheAclOfItsVersionOnRequest) {
+  EnableVersioning();
+  const Reply first = root_.Put(object_, "first", CannedAcl("public-read")).Must();
+  const std::string version = object_ + "?versionId=" + first.Header("x-amz-version-id");
+  const Headers keep = {{"x-amz-ballast-keep-acl", "true"}};
+  Write("k", "second");
+  const Actor writer =
+      NewUser({Statement("Allow", {"s3:GetObjectVersion", "s3:PutObject"}, bucket_ + "/*")});
+  EXPECT_EQ(Copy(writer, version, object_, keep).code, "AccessDenied");
+  EXPECT_EQ(Copy(root_, version, bucket_ + "/other", keep).code, "InvalidRequest");
+  Copy(root_, version, object_, keep).Must();
+  EXPECT_EQ(anonymous_.Get(object_).body, "first");
+  root_
+      .Put(bucket_ + "?publicAccessBlock",
+           "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls>"
+           "</PublicAccessBlockConfiguration>")
+      .Must();
+  EXPECT_EQ(Copy(root_, version, object_, keep).code, "AccessDenied");
+}
+
+TEST(LostEntryTest, ItIsNeverRestoredAndCountsAsFailed) {
+  constexpr size_t kOwnFileBytes = 1'200'000;
+  TestStore store;
+  const Actor root = store.Root();
+  root.Put("/files").Must();
+  for (const char* path : {"/files/deleted", "/files/replaced"})
+    root.Put(path, ContentOfSize(kOwnFileBytes)).Must();
+  const int64_t then = MomentUnixMs();
+  root.Delete("/files/deleted").Must();
+  root.Put("/files/replaced", "readable").Must();
+  store.Stop();
+  std::vector<std::filesystem::path> chunks;
+  for (const auto& file : std::filesystem::recursive_directory_iterator(store.disk())) {
+    if (file.is_regular_file() && file.file_size() / 100'000 == kOwnFileBytes / 100'000)
+      chunks.push_back(file.path());
+  }
+  ASSERT_EQ(chunks.size(), 2U);
+  for (const std::filesystem::path& chunk : chunks) std::filesystem::remove(chunk);
+  store.Start();
+
+  const auto failed = [&](const char* method, Json request) {
+    request["target"] = "files";
+    return store.Admin(method, request).back().at("result").at("failed");
+  };
+  ASSERT_TRUE(Eventually([&] { return failed("Undelete", {{"dry_run", true}}) == 1; }));
+  ASSERT_TRUE(Eventually([&] {
+    return failed("Rewind", {{"to_unix_ms", then}, {"dry_run", true}}) == 2;
+  }));
+  EXPECT_EQ(failed("Undelete", Json::object()), 1);
+  EXPECT_EQ(failed("Rewind", {{"to_unix_ms", then}}), 2);
+  EXPECT_EQ(root.Get("/files").XmlAll("Key"), Strings{"replaced"});
+  EXPECT_EQ(root.Get("/files/replaced").body, "readable");
 }
 
 TEST_F(UndoTest, ASettingThatLeavesABucketWithoutRulesKeepsItsDeletedObjects) {

@@ -67,20 +67,21 @@ void DeleteAndUndeleteIn(TestStore& store, const std::string& bucket, bool with_
   if (lifts_block) root.Delete(path + "?publicAccessBlock").Must();
 
   const bool versioned = root.Get(path + "?versioning").Xml("Status") == "Enabled";
+  const std::vector<std::string> keys = root.Get(path).Must().XmlAll("Key");
   const int64_t since_unix_ms = absl::ToUnixMillis(absl::Now());
   if (with_bucket) {
     store.Admin("RemoveReplication", {{"bucket", bucket}});
     DeleteVersions(root, path);
     root.Delete(path).Must();
   } else {
-    for (const std::string& key : root.Get(path).Must().XmlAll("Key")) {
-      root.Delete(absl::StrCat(path, "/", key)).Must();
-    }
+    for (const std::string& key : keys) root.Delete(absl::StrCat(path, "/", key)).Must();
   }
-  const Json events = store.Admin(
-      "Undelete",
-      {{"target", bucket}, {"since_unix_ms", since_unix_ms}, {"all_versions", versioned}});
-  Require(events.back().at("result").at("failed") == 0, events.dump());
+  if (with_bucket || !keys.empty()) {
+    const Json events = store.Admin(
+        "Undelete",
+        {{"target", bucket}, {"since_unix_ms", since_unix_ms}, {"all_versions", versioned}});
+    Require(events.back().at("result").at("failed") == 0, events.dump());
+  }
   if (lifts_block) root.Put(path + "?publicAccessBlock", block.body).Must();
 }
 

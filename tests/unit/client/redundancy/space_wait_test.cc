@@ -11,6 +11,10 @@ class SpaceWaitTest : public ClientTest, public MasterApi {
  protected:
   absl::Status Run(const std::string& address, const CallContext& context,
                    const MethodCall& call) override {
+    if (auto* const listed = dynamic_cast<v1::ListServersResponse*>(call.response)) {
+      *listed->add_servers() = disk_;
+      return absl::OkStatus();
+    }
     auto* const response = dynamic_cast<v1::ReclaimSpaceResponse*>(call.response);
     if (response == nullptr) return master_.Run(address, context, call);
     if (pacer_.Now() < silent_until_) return absl::DeadlineExceededError("");
@@ -34,6 +38,7 @@ class SpaceWaitTest : public ClientTest, public MasterApi {
 
   std::string reclaiming_ = "m1:1";
   int calls_until_free_ = 3;
+  v1::ServerStatus disk_;
   RetryLimits limits_;
   SteadyTime silent_until_;
   absl::Duration call_time_;
@@ -46,6 +51,20 @@ TEST_F(SpaceWaitTest, AWriteWaitsForSpaceThatAnyGroupReclaims) {
   SetFull(true);
   ASSERT_EQ(Write(bytes_), absl::OkStatus());
   EXPECT_TRUE(Get("key").value_or("") == bytes_);
+}
+
+TEST_F(SpaceWaitTest, AWriteFitsOnlyInTheFreeAndTheReclaimableSpace) {
+  MetadataClient metadata(*this, routing_, environment_, limits_, absl::Seconds(5));
+  EXPECT_EQ(CheckFits(metadata, 1000, nullptr), absl::OkStatus()) << "the disk has not reported";
+  disk_.set_capacity_bytes(400);
+  disk_.set_used_bytes(300);
+  disk_.set_deleted_bytes(50);
+  const SteadyTime start = pacer_.Now();
+  EXPECT_EQ(CheckFits(metadata, 150, nullptr), absl::OkStatus());
+  EXPECT_THAT(CheckFits(metadata, 401, nullptr), HasReason(v1::REASON_NO_SPACE));
+  EXPECT_EQ(pacer_.Now(), start);
+  EXPECT_THAT(CheckFits(metadata, 151, nullptr), HasReason(v1::REASON_NO_SPACE));
+  EXPECT_EQ(calls_until_free_, 3) << "nothing was reclaimed";
 }
 
 TEST_F(SpaceWaitTest, RefusalsOfTheMasterAreRetriedToo) {

@@ -36,6 +36,21 @@ TEST_F(CopyCensusTest, AnObjectHasTheCopiesOfItsWeakestChunk) {
   EXPECT_EQ(Census().shards_counted(), kShards);
 }
 
+TEST_F(CopyCensusTest, ADeletedObjectCountsWhileItCanBeRestored) {
+  PutObject(2, kDefault, {{1, 2}});
+  ASSERT_THAT(Apply(Prepare(KeyInBucket(), 2, kDefault, {{1, 2}, {3}})), Succeeded());
+  DeleteIntoUndoWindow(KeyInBucket());
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1, 1));
+  EXPECT_EQ(Census().objects_below_wanted(), 1u);
+  EXPECT_EQ(Census().shards_counted(), kShards);
+  EXPECT_EQ(Census({ServerIndex(3)}).objects_by_zones(0), 1u);
+  EXPECT_THAT(Census({ServerIndex(3)}).objects_by_copies(), ElementsAre(0, 0, 1));
+  mlog::Command free;
+  free.mutable_shorten_grace();
+  ASSERT_THAT(Apply(free), Succeeded());
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 0, 1));
+}
+
 TEST_F(CopyCensusTest, AnUnfinishedWriteCountsUnlessItHasLostAChunk) {
   Prepare(NewKey(), 2, kDefault, {{1, 2}, {3}});
   EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1));

@@ -205,8 +205,10 @@ TEST_F(DefaultReplicasTest, DeletedObjectsFollowTheSettingAndAreRestoredWithIt) 
     for (const ChunkHandle chunk : chunks)
       ASSERT_EQ(machine_.FindChunk(chunk)->wanted_replicas(), replicas);
     EXPECT_EQ(machine_.FindChunk(requested)->wanted_replicas(), 1u);
-    EXPECT_EQ(machine_.FindShard(ShardId(0))->doomed().disk_bytes(),
-              1000 * (1 + replicas * chunks.size()));
+    uint64_t disk_bytes = 0;
+    for (const auto& [position, entry] : machine_.FindShard(ShardId(0))->doomed().entries())
+      disk_bytes += DoomedList::DiskBytes(entry);
+    EXPECT_EQ(disk_bytes, 1000 * (1 + replicas * chunks.size()));
     EXPECT_FALSE(
         DefaultReplicasPlanner().Plan(machine_, member_.directory().registry(), 1).has_value());
   }

@@ -21,11 +21,29 @@ class SpaceReclaimerTest : public ObjectWorld {
     return chunk;
   }
 
+  void DeleteIntoDefaultWindow(const std::string& key) {
+    constexpr uint64_t kWindowMs = 86'400'000;
+    mlog::Command command;
+    command.mutable_delete_object()->set_key(key);
+    command.mutable_delete_object()->set_grace_ms(kWindowMs);
+    command.mutable_undo()->set_default_window_ms(kWindowMs);
+    EXPECT_THAT(Apply(command), Succeeded());
+  }
+  ChunkHandle PutIntoDefaultWindow(const Servers& servers = {1}) {
+    std::string key = "default/";
+    while (machine_.ShardOf(key += "k") != ShardId(0)) {
+    }
+    Apply(Prepare(key, 1, kExplicit, {servers}));
+    const ChunkHandle chunk = FirstChunk(key);
+    DeleteIntoDefaultWindow(key);
+    return chunk;
+  }
+
   // `count` objects, a second apart.
   std::vector<ChunkHandle> KeepDeleted(int count) {
     std::vector<ChunkHandle> chunks;
     for (int i = 0; i < count; ++i) {
-      chunks.push_back(PutAndKeepDeleted());
+      chunks.push_back(PutIntoDefaultWindow());
       sim_.RunFor(absl::Seconds(1));
     }
     return chunks;
@@ -146,7 +164,7 @@ TEST_F(SpaceReclaimerTest, WritersOutwaitPlacementsThatWereNeverWritten) {
 }
 
 TEST_F(SpaceReclaimerTest, AClientEndsAnUndoWindowOnlyIfADiskIsNearlyFull) {
-  const ChunkHandle deleted = PutAndKeepDeleted();
+  const ChunkHandle deleted = PutIntoDefaultWindow();
   for (const bool is_full : {false, true}) {
     ReportFree(is_full ? 1000 : uint64_t{1} << 39);
     leader().space.OnRequest();
@@ -169,6 +187,23 @@ TEST_F(SpaceReclaimerTest, AWriterThatKeepsWaitingGetsEverythingInTime) {
   const std::vector<ChunkHandle> chunks = KeepDeleted(16);
   EXPECT_TRUE(WaitForSpace(20));
   EXPECT_EQ(Gone(chunks), std::string(16, 'x'));
+}
+
+TEST_F(SpaceReclaimerTest, NoShortageEndsAWindowThatWasSet) {
+  // The first was deleted before its bucket got the window.
+  Apply(Prepare(KeyInBucket(), 1, kExplicit));
+  std::vector<ChunkHandle> chunks = {FirstChunk(KeyInBucket())};
+  DeleteIntoDefaultWindow(KeyInBucket());
+  chunks.insert(chunks.end(), {PutAndKeepDeleted(), PutIntoDefaultWindow()});
+  EXPECT_FALSE(WaitForSpace(60));
+  EXPECT_EQ(Gone(chunks), "..x");
+  EXPECT_EQ(leader().report.Servers()[0].deleted_bytes(), 0u);
+  EXPECT_EQ(machine_.SumDeletedRecordBytes(), 0u);
+  mlog::Command restore;
+  restore.mutable_restore_deleted()->set_key(KeyInBucket());
+  restore.mutable_restore_deleted()->set_generation(
+      machine_.FindShard(ShardId(0))->doomed().entries().begin()->second.generation.value());
+  EXPECT_THAT(Apply(restore), Succeeded());
 }
 
 TEST_F(SpaceReclaimerTest, SlowHeartbeatsLeaveNoTimeForSteps) {
@@ -199,14 +234,16 @@ class BlockedRepairTest : public SpaceReclaimerTest {
   BlockedRepairTest() : SpaceReclaimerTest(RepairLimits()) {}
 };
 
-TEST_F(BlockedRepairTest, ARepairThatLacksSpaceEndsAnUndoWindow) {
-  const ChunkHandle deleted = PutAndKeepDeleted();
+TEST_F(BlockedRepairTest, ARepairThatLacksSpaceEndsOnlyTheDefaultWindow) {
+  const ChunkHandle kept = PutAndKeepDeleted();
+  const ChunkHandle deleted = PutIntoDefaultWindow({2});
   for (const uint32_t index : {2u, 3u}) server(index).capacity_bytes = 500;
   sim_.RunFor(absl::Seconds(30));
-  ASSERT_TRUE(server(1).Holds(deleted));
+  ASSERT_TRUE(server(2).Holds(deleted));
   PutObject(2, kExplicit);  // with one replica
   sim_.RunFor(absl::Minutes(2));
-  EXPECT_FALSE(server(1).Holds(deleted));
+  EXPECT_FALSE(server(2).Holds(deleted));
+  EXPECT_TRUE(server(1).Holds(kept));
 }
 
 TEST_F(BlockedRepairTest, TheGracePeriodEndsOnlyIfAFullDiskHoldsDeletedObjects) {
@@ -225,22 +262,24 @@ TEST_F(BlockedRepairTest, TheGracePeriodEndsOnlyIfAFullDiskHoldsDeletedObjects) 
 }
 
 TEST_F(BlockedRepairTest, OnlyTheRepairOfLiveDataEndsUndoWindows) {
+  const ChunkHandle on_full_disk = PutIntoDefaultWindow({2});
   for (const uint32_t index : {2u, 3u}) server(index).capacity_bytes = 500;
   sim_.RunFor(absl::Seconds(30));
   const std::string key = KeyInBucket();
   Apply(Prepare(key, 2, kExplicit, {{1}, {1}, {1}}));  // with one replica
-  const ChunkHandle deleted = FirstChunk(key);
-  DeleteIntoUndoWindow(key);
+  DeleteIntoDefaultWindow(key);
   sim_.RunFor(absl::Minutes(3));
-  ASSERT_TRUE(server(1).Holds(deleted));
+  ASSERT_TRUE(server(2).Holds(on_full_disk));
 
   PutObject(2, kExplicit);  // is repaired after the deleted chunks
   sim_.RunFor(absl::Minutes(2));
-  EXPECT_FALSE(server(1).Holds(deleted));
+  EXPECT_FALSE(server(2).Holds(on_full_disk));
 }
 
 TEST_F(SpaceReclaimerTest, RepairsThatAreBlockedMinutesApartEachTakeOneStep) {
   const std::vector<ChunkHandle> chunks = KeepDeleted(8);
+  server(1).available_bytes = 0;
+  sim_.RunFor(absl::Seconds(10));
   for (const char* gone : {"x.......", "xx......"}) {
     leader().space.OnRepairBlocked();
     sim_.RunFor(absl::Seconds(70));
