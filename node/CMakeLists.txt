@@ -9,7 +9,7 @@ ballast_library(node_systemd SOURCES systemd/journal.cc systemd/notify.cc system
 ballast_library(node_minio_variables SOURCES minio/variables.cc DEPS common_cli)
 ballast_library(node_minio_hosts SOURCES minio/hosts.cc DEPS common_disk_arguments)
 ballast_library(node_hold
-  SOURCES hold/capture.cc hold/change_record.cc hold/copied_store.cc hold/hold_files.cc hold/holding_file_system.cc
+  SOURCES hold/capture.cc hold/change_record.cc hold/copied_store.cc hold/hardware_mark.cc hold/hold_files.cc hold/holding_file_system.cc
           hold/manifest.cc hold/rollback.cc
   DEPS chunkserver_store)
 
@@ -19,7 +19,7 @@ if(BALLAST_GRPC)
     start/start_wait.cc cluster/supervisor.cc membership/address_proof.cc membership/clone_check.cc membership/clone_logs.cc membership/founding.cc
     DEPS chunkserver_server client common_cli common_mirror master_server node_clone node_plan node_systemd shardctl_server)
   ballast_library(node_store SOURCES metadata/backup_keeper.cc disks/disk_access.cc disks/disk_entries.cc disks/disk_keeper.cc disks/disk_keeper_add.cc
-    disks/disk_prefetch.cc disks/disk_service.cc disks/disk_survey.cc metadata/metadata_format.cc options.cc start/provisioning.cc start/start_settings.cc store.cc store_settling.cc
+    disks/disk_prefetch.cc disks/disk_service.cc disks/disk_survey.cc metadata/metadata_format.cc options.cc start/provisioning.cc start/start_settings.cc store.cc store_reports.cc store_settling.cc
     disks/disk_keeper_metadata.cc membership/former_member.cc cluster/master_host.cc metadata/metadata_directories.cc metadata/metadata_repair.cc cluster/peer_monitor.cc
     disks/blocked_calls.cc disks/degraded_start.cc disks/disk_probe.cc process/forced_restart.cc process/host_memory.cc start/start_watchdog.cc process/stop_watchdog.cc
     cluster/drain_service.cc start/key_wrapping.cc start/master_key_file.cc disks/key_erasure.cc start/stored_security.cc disks/removal_record.cc store_stopping.cc

@@ -358,6 +358,8 @@ absl::StatusOr<int> Run(Options& options) {
   static auto* const fs = new hold::HoldingFileSystem();  // calls on a hung disk outlive the store
   hold::HoldKeeper holds(*fs, host_directory);
   options.store.services.push_back(&holds);
+  std::vector<std::string> retired;
+  const absl::Cleanup erase_keys = [&] { EraseKeysAfterRemoval(PosixFileSystem(), retired); };
   auto started = Store::Start(*fs, options.store, [](const absl::Status& status) {
     LogError("ballastd.failed", {{"error", status.message()}});
     RequestStop(absl::IsInvalidArgument(status) ? 2 : 1);
@@ -379,6 +381,9 @@ absl::StatusOr<int> Run(Options& options) {
   const absl::StatusOr<int> exit_code =
       Serve(*store, services, removal, options, s3, conversion, starting);
   if (!exit_code.ok()) return store->NoteFailure(exit_code.status());
+  if (*exit_code == 2 && removal.requested()) {
+    for (const NodeDisk& disk : store->Directories()) retired.push_back(disk.path);
+  }
   return exit_code;
 }
 

@@ -137,13 +137,13 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   options.conversion.random_etags = parsed.given.contains("--no-compat");
   RETURN_IF_ERROR(options.console.Validate());
   if (minio_form) RETURN_IF_ERROR(ResolveMinioServer(parsed, variables, options));
-  if (minio_form) ResolveMinioDefaults(parsed, variables, options);
   RETURN_IF_ERROR(ResolveOpenId(variables, options));
   RETURN_IF_ERROR(ResolveMinioCertificates(minio_form, minio, options));
   if (HasDiskUrls(options)) {
     RETURN_IF_ERROR(FillFromVariable("BALLASTD_CLUSTER_SECRET", options.join.cluster_secret));
     RETURN_IF_ERROR(ResolveMinioHosts(options));
   }
+  if (minio_form) ResolveMinioDefaults(parsed, variables, options);
   RETURN_IF_ERROR(ResolveCluster(options));
   options.conversion.protection_is_given =
       options.store.replicas != 0 || !options.store.erasure.empty();
@@ -262,10 +262,10 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
           "Like --recover, for settings that all nodes share: 'ask' logs a code, which is valid "
           "only for that node and outage")
       .String("--access-key", &options.first_key.id,
-              "Access key, created if the store has none (default: MINIO_ROOT_USER, or generated)")
-      .Secret(
-          "--secret-key", &options.first_key.secret,
-          "Secret key, applied at every start (default: MINIO_ROOT_PASSWORD, or generated once)")
+              "Access key, applied when it or its secret has changed (default: MINIO_ROOT_USER, or "
+              "generated)")
+      .Secret("--secret-key", &options.first_key.secret,
+              "Secret of that key (default: MINIO_ROOT_PASSWORD, or generated once)")
       .String("--sealing-key-wrap", &options.sealing_key_wrap,
               "What encrypts the keys on this node's disks: vault or vault:KEY (with "
               "MINIO_KMS_VAULT_ENDPOINT), secret-key (MINIO_KMS_SECRET_KEY), or none (default: as "

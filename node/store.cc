@@ -13,7 +13,6 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/job_health.h"
 #include "common/raft/member_folder.h"
 #include "common/raft/membership.h"
 #include "common/rpc/own_address.h"
@@ -24,7 +23,6 @@
 #include "common/types/limits.h"
 #include "common/types/shard_config.h"
 #include "gateway/s3/endpoint.h"
-#include "gateway/s3/model/overload.h"
 #include "node/addresses.h"
 #include "node/disks/disk_entries.h"
 #include "node/membership/clone_check.h"
@@ -49,8 +47,9 @@ constexpr uint32_t kReplicasAtFirstMax = 3;
 // Those of a group of three may start one after another.
 constexpr absl::Duration kAwaitControllers = absl::Minutes(1);
 
-uint32_t ReplicasAtFirst(size_t disks) {
-  return static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
+uint32_t ReplicasAtFirst(const StoreOptions& options, size_t disks) {
+  const auto usual = static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
+  return std::clamp<uint32_t>(options.survived_at_first + 1, usual, kReplicasMax);
 }
 
 }  // namespace
@@ -81,6 +80,12 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
   ASSIGN_OR_RETURN(const Survey survey,
                    SurveyDisks(fs, options.disks, options.metadata, options.degraded,
                                peeked.ok() ? (*peeked)->Get().address : "", options.host));
+  if (options.survived_at_first >= kReplicasMax && options.replicas == 0 &&
+      options.erasure.empty() && absl::c_none_of(options.disks, IsExistingDisk)) {
+    return InvalidArgument(absl::StrCat(
+        "a store survives at most ", kReplicasMax - 1,
+        " lost disks; to accept that, set MINIO_STORAGE_CLASS_STANDARD=EC:", kReplicasMax - 1));
+  }
   auto store = std::unique_ptr<Store>(new Store());
   RETURN_IF_ERROR(store->OpenDisks(fs, options, survey));
   const bool is_old_copy = DetectOldCopy(survey, store->rolled_back_);
@@ -95,8 +100,8 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
       });
   RETURN_IF_ERROR(
       store->repair_->OnStartFailure(store->shardctl_ == nullptr ? "shardctl" : "master", started));
-  RETURN_IF_ERROR(
-      store->NoteFailure(store->StartServing(options, ReplicasAtFirst(survey.disks.size()))));
+  RETURN_IF_ERROR(store->NoteFailure(
+      store->StartServing(options, ReplicasAtFirst(options, survey.disks.size()))));
   store->repair_->OnServing();
   store->StartBackups(fs, options.backups);
   store->StartMeter();
@@ -159,7 +164,7 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   mirror_ = *std::move(opened);
   rolled_back_ |= !mirror_->stale_source().empty();
   if (!home.empty()) {  // cheaper before the logs allocate their segments
-    const uint32_t at_first = ReplicasAtFirst(survey.disks.size());
+    const uint32_t at_first = ReplicasAtFirst(options, survey.disks.size());
     mirror_->Maintain(
         {.replicas = options.replicas == 0 ? at_first : options.replicas, .intents = {}});
   }
@@ -406,39 +411,6 @@ void Store::StartBackups(FileSystem& fs, const BackupOptions& options) {
     storage.backup_problem = backups_->problem();
     backups_->AddAdvice(storage);
   });
-}
-
-void Store::StartMeter() {
-  meter_ = std::make_unique<MetadataMeter>([this] { return keeper_->DescribeAll(); });
-  SetReporter("meter", [this](NodeStorage& storage) { meter_->Describe(storage); });
-}
-
-void Store::SetReporter(const std::string& name, Reporter reporter) {
-  absl::MutexLock lock(&monitor_mu_);
-  reporters_[name] = std::move(reporter);
-}
-
-NodeStorage Store::DescribeStorage() {
-  NodeStorage storage = keeper_->DescribeAll();
-  ReportStaleCopies(*mirror_, storage);
-  if (const auto load = s3::AssessOverload(RealClock().SteadyNow())) {
-    storage.reports.push_back(
-        {.code = v1::Finding::CODE_OVERLOADED, .text = load->text, .remedy = load->remedy});
-  }
-  for (const JobProblem& job : AssessJobs(ListJobs(), RealClock().SteadyNow())) {
-    const auto code = job.finding == 0 ? v1::Finding::CODE_JOB_FAILING
-                                       : static_cast<v1::Finding::Code>(job.finding);
-    storage.reports.push_back({.code = code, .text = job.text, .remedy = job.remedy});
-  }
-  for (NodeDisk& disk : storage.disks) {
-    if (disk.metadata == NodeDisk::Metadata::kCurrent && repair_->damaged()) {
-      disk.metadata = NodeDisk::Metadata::kSyncing;
-    }
-  }
-  absl::MutexLock lock(&monitor_mu_);
-  if (monitor_ != nullptr) storage.unreachable = monitor_->unreachable();
-  for (const auto& [name, reporter] : reporters_) reporter(storage);
-  return storage;
 }
 
 absl::Status Store::Connect() {

@@ -40,7 +40,8 @@ struct StoreOptions {
   // host:port of the shard controller; the master and the chunk servers take the ports behind it, and
   // others reach all of them there. Empty: as it was; at first 127.0.0.1:7400.
   std::string address;
-  uint32_t replicas = 0;  // 0: as it was; at first one on each disk, three at most
+  uint32_t replicas = 0;           // 0: as it was; at first one on each disk, three at most
+  uint32_t survived_at_first = 0;  // raises that first number to survive as many lost disks
   // compact, auto, off or K+M. Empty: as it was; at first compact, unless `replicas` is given.
   std::string erasure;
   bool degraded = false;  // start without disks that were there before

@@ -114,7 +114,7 @@ std::optional<v1::Finding> AssessSealingKeys(const std::vector<SealedSecret>& se
         "SSE-S3 objects cannot be read or written, unless --encryption-key-file has the key");
   }
   if (effects.empty()) return std::nullopt;
-  return MakeFinding(v1::Finding::CODE_SEALING_KEY_MISSING, v1::Finding::SEVERITY_WARNING, {},
+  return MakeFinding(v1::Finding::CODE_SEALING_KEY_MISSING, v1::Finding::SEVERITY_DEGRADED, {},
                      absl::StrCat("a sealing key is missing: ", absl::StrJoin(effects, ", and ")),
                      {SealingKeyRemedy(missing)});
 }

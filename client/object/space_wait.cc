@@ -57,10 +57,10 @@ absl::Status CheckFits(MetadataClient& metadata, uint64_t disk_bytes, Cancellati
     const std::optional<Space> space = MeasureSpace(metadata, cancel);
     if (!space.has_value() || disk_bytes <= space->available_bytes) return absl::OkStatus();
     if (disk_bytes > space->capacity_bytes || pacer.Now() >= deadline) {
-      return MakeError(
-          v1::REASON_NO_SPACE,
-          absl::StrCat("the object needs ", FormatBytes(disk_bytes), ", and the disks have ",
-                       FormatBytes(space->available_bytes), "; add disks or delete objects"));
+      return MakeError(v1::REASON_NO_SPACE,
+                       absl::StrCat("no space: the object needs ", FormatBytes(disk_bytes),
+                                    ", and the disks have ", FormatBytes(space->available_bytes),
+                                    "; add disks or delete objects"));
     }
     pacer.Wait(kReclaimPause, cancel);
   }

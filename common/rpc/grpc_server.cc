@@ -138,6 +138,12 @@ void GrpcServer::SetServing(bool serving) {
   }
 }
 
+void GrpcServer::SetEmptyPeer() {
+  if (auto* health = server_->GetHealthCheckService()) {
+    health->SetServingStatus(kEmptyPeerHealth, true);
+  }
+}
+
 void GrpcServer::SetDiskResponds(bool responds) {
   if (auto* health = server_->GetHealthCheckService()) {
     health->SetServingStatus(kDiskHealth, responds);

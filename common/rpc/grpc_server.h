@@ -24,6 +24,7 @@ inline constexpr char kClusterIdMetadata[] = "ballast-cluster-id";
 inline constexpr char kRoomHealth[] = "ballast.room";
 // Name under which a chunk server's health service says whether its disk completes operations.
 inline constexpr char kDiskHealth[] = "ballast.disk";
+inline constexpr char kEmptyPeerHealth[] = "ballast.empty_peer";
 
 // OK if the call names `cluster_id`; otherwise FAILED_PRECONDITION / WRONG_CLUSTER. A call that
 // names none is refused too.
@@ -68,6 +69,8 @@ class GrpcServer {
   void SetHasRoom(bool has_room);
   // Shown under the name kDiskHealth, which is unknown until the first call.
   void SetDiskResponds(bool responds);
+  // Shows under the name kEmptyPeerHealth that this node has no cluster, and waits for one.
+  void SetEmptyPeer();
 
   // Stops accepting, waits up to `grace` for running calls, cancels the rest and waits for them.
   // Services must answer or finish cancelled calls. Idempotent.

@@ -22,7 +22,7 @@ namespace ballast {
 //   11  the store's own records are in the metadata at any size, and name the level that they need
 //   12  queued events are in the database; rate limits of users and buckets
 //   13  bucket rules are stored once for a group; spare drafts
-//   14  bucket rules that make unsafe writes and early deletions fail
+//   14  the bucket rule `encrypted`; a shortage of space spares the undo windows of buckets
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.

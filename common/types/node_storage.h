@@ -27,6 +27,12 @@ struct NodeDisk {
   uint64_t metadata_bytes = 0;          // of the store's files other than chunks; 0: unknown
 };
 
+// Of a finding that a background job reports.
+inline v1::Finding::Severity SeverityOfJobFinding(v1::Finding::Code code) {
+  return code == v1::Finding::CODE_MASTER_KEY_MISSING ? v1::Finding::SEVERITY_DEGRADED
+                                                      : v1::Finding::SEVERITY_WARNING;
+}
+
 // A finding of `ballast status` about something that only the node knows.
 struct NodeReport {
   v1::Finding::Code code = v1::Finding::CODE_UNSPECIFIED;

@@ -28,6 +28,7 @@
 #include "gateway/s3/operations.h"
 #include "gateway/s3/router.h"
 #include "gateway/s3/vault/refresher.h"
+#include "protos/findings.pb.h"
 
 namespace ballast::s3 {
 namespace {
@@ -70,6 +71,7 @@ class KeyCheck {
                  // An outage of the cluster says nothing about the keys.
                  result.skipped = ReasonOf(result.status) != v1::REASON_UNSPECIFIED ||
                                   IsRetryable(result.status) || stop_.cancelled();
+                 result.finding = v1::Finding::CODE_MASTER_KEY_MISSING;
                  return result;
                });
   }

@@ -12,6 +12,6 @@ if(BALLAST_GRPC)
             kms_probe.cc object_acls.cc setting_requests.cc verified_upload.cc version_attributes.cc version_copy.cc
             resumption.cc
     ALONE followed_settings.cc
-    DEPS s3_transfer_logic client s3_curl s3_event_rules)
+    DEPS s3_transfer_logic client s3_crypto s3_curl s3_event_rules)
   ballast_library(s3_local_store SOURCES local_store.cc DEPS s3_endpoint s3_transfer)
 endif()

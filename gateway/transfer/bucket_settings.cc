@@ -114,6 +114,18 @@ void NoteSettingError(const BucketJob& job, const char* name, const absl::Status
   if (absl::IsUnavailable(status)) job.report.AddFailure(job.bucket, "", "", status.message());
 }
 
+// Without these settings, objects that are written after the switch are less protected than in the source.
+void NoteErrorOfRow(const BucketJob& job, const setting::Row& row, const absl::Status& status) {
+  const bool protects = row.import.how == Import::kRestriction ||
+                        row.text() == &Bucket::object_lock || row.text() == &Bucket::encryption;
+  if (protects && absl::IsPermissionDenied(status) &&
+      ReadSetting(job, job.source, row.subresource).ok()) {
+    job.report.AddFailure(job.bucket, "", "", absl::StrCat(row.import_name, ": ", status.message()),
+                          Report::Failure::kFinal);
+  }
+  NoteSettingError(job, row.import_name, status);
+}
+
 Versioning VersioningOf(absl::string_view document) {
   const std::string status = RootText(document, "Status");
   if (status == "Enabled") return Versioning::kEnabled;
@@ -385,7 +397,7 @@ absl::Status PrepareBucket(BucketJob& job) {
     const uint64_t changes = job.report.counts.settings;
     absl::Status status = TryCopySetting(job, row, "");
     if (absl::IsUnavailable(status)) return status;
-    NoteSettingError(job, row.import_name, status);
+    NoteErrorOfRow(job, row, status);
     if (is_restriction && job.report.counts.settings != changes) client::CacheAge::AwaitExpiry();
   }
   return SaveOrigins(job);
@@ -424,7 +436,7 @@ void CopyRemainingSettings(const BucketJob& job, absl::string_view objection) {
                  copied_block && restrictions.ok()) {
         status = CopyPolicyOlderThanBlock(job, row, objection);
       }
-      NoteSettingError(job, row.import_name, status);
+      NoteErrorOfRow(job, row, status);
       if (row.text() == &Bucket::policy) {
         const bool has_policy =
             status.ok() || ReadSetting(job, job.source, "policy").value_or("unknown").empty();

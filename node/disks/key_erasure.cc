@@ -24,6 +24,16 @@ absl::Status OverwriteWithZeros(FileSystem& fs, const std::string& path, uint64_
   return file->Sync();
 }
 
+absl::Status EraseEarlierKeys(FileSystem& fs, const std::string& disk) {
+  absl::Status status = EraseTree(fs, JoinPath(disk, kBackupDirectoryName));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(disk));
+  for (const std::string& name : names) {
+    if (!name.starts_with("metadata.before-") && name != hold::kAfterHoldName) continue;
+    status.Update(EraseTree(fs, JoinPath(disk, JoinPath(name, security::kSecurityDirectoryName))));
+  }
+  return status;
+}
+
 }  // namespace
 
 absl::Status EraseTree(FileSystem& fs, const std::string& path) {
@@ -48,11 +58,15 @@ absl::Status EraseTree(FileSystem& fs, const std::string& path) {
 
 absl::Status EraseKeysAndBackups(FileSystem& fs, const std::string& disk) {
   absl::Status status = EraseTree(fs, JoinPath(disk, security::kSecurityDirectoryName));
-  status.Update(EraseTree(fs, JoinPath(disk, kBackupDirectoryName)));
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(disk));
-  for (const std::string& name : names) {
-    if (!name.starts_with("metadata.before-") && name != hold::kAfterHoldName) continue;
-    status.Update(EraseTree(fs, JoinPath(disk, JoinPath(name, security::kSecurityDirectoryName))));
+  status.Update(EraseEarlierKeys(fs, disk));
+  return status;
+}
+
+absl::Status EraseKeysOfRemovedNode(FileSystem& fs, const std::string& disk) {
+  absl::Status status = EraseEarlierKeys(fs, disk);
+  const std::string directory = JoinPath(disk, security::kSecurityDirectoryName);
+  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+    if (name.starts_with("sealing")) status.Update(EraseTree(fs, JoinPath(directory, name)));
   }
   return status;
 }

@@ -6,7 +6,7 @@
 #include "absl/status/status.h"
 #include "common/env/file_system.h"
 
-// What a directory loses when it leaves its store. Both functions are repeatable, and durable on return.
+// What a directory loses when it leaves its store. All functions are repeatable, and durable on return.
 
 namespace ballast::standalone {
 
@@ -16,5 +16,9 @@ absl::Status EraseTree(FileSystem& fs, const std::string& path);
 
 // Erases the disk's keys, also those that a restore or a hold has moved aside, and its backups.
 absl::Status EraseKeysAndBackups(FileSystem& fs, const std::string& disk);
+
+// Erases the sealing keys and the backups. The credentials stay, which the cluster has revoked and by
+// which a later start knows that.
+absl::Status EraseKeysOfRemovedNode(FileSystem& fs, const std::string& disk);
 
 }  // namespace ballast::standalone

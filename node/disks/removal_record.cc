@@ -3,6 +3,7 @@
 
 #include "common/base/log.h"
 #include "node/disks/disk_entries.h"
+#include "node/disks/key_erasure.h"
 
 namespace ballast::standalone {
 namespace {
@@ -24,6 +25,14 @@ void RecordCompleteRemoval(FileSystem& fs, const std::vector<std::string>& disks
     if (!certificate.ok()) continue;
     // Without the record, the disks count as still needed.
     WriteFileAtomically(fs, JoinPath(directory, kRemovalRecordName), *certificate).IgnoreError();
+  }
+}
+
+void EraseKeysAfterRemoval(FileSystem& fs, const std::vector<std::string>& disks) {
+  for (const std::string& disk : disks) {
+    const absl::Status erased = EraseKeysOfRemovedNode(fs, disk);
+    if (!erased.ok())
+      LogWarning("ballastd.keys_not_erased", {{"disk", disk}, {"error", erased.message()}});
   }
 }
 

@@ -15,6 +15,9 @@ namespace ballast::standalone {
 // For a node that was drained and then locked out. Logs the event, and records it where possible.
 void RecordCompleteRemoval(FileSystem& fs, const std::vector<std::string>& disks);
 
+// Requires: that node's store has stopped, or it would write the keys again. Logs what fails.
+void EraseKeysAfterRemoval(FileSystem& fs, const std::vector<std::string>& disks);
+
 // Logs the event again if it was recorded for the node with this certificate.
 void LogIfRemovalIsComplete(FileSystem& fs, const std::vector<std::string>& disks,
                             const std::string& certificate);

@@ -13,6 +13,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/directory_replacement.h"
+#include "node/hold/hardware_mark.h"
 
 namespace ballast::hold {
 namespace {
@@ -20,6 +21,7 @@ namespace {
 constexpr char kActiveName[] = "active";
 constexpr char kRunMarkPath[] = "chunkserver/lock";
 constexpr char kStartMarkPath[] = "chunkserver/origin";
+constexpr char kHardwareMarkPath[] = "chunkserver/hardware";
 
 bool IsHexName(const std::string& name, size_t digits = 16) {
   return name.size() == digits && name.find_first_not_of("0123456789abcdef") == std::string::npos;
@@ -150,6 +152,7 @@ void RenewStartMark(const std::string& directory) {
   if (!HasChunkServer(directory)) return;
   FileSystem& fs = PosixFileSystem();
   const std::string path = JoinPath(directory, kStartMarkPath);
+  RenewHardwareMark(JoinPath(directory, kHardwareMarkPath));
   // Or a full disk would end the sessions at every start.
   if (!ReplaceMark(fs, path).ok() && HasLostStartMark(directory)) fs.Remove(path).IgnoreError();
   fs.SyncDir(ParentPath(path)).IgnoreError();
@@ -166,7 +169,8 @@ void ClearStartMark(const std::string& directory) {
 
 bool HasLostStartMark(const std::string& directory) {
   const std::string path = JoinPath(directory, kStartMarkPath);
-  return PosixFileSystem().Exists(path).value_or(false) && ReadMark(path) != RunMark::kOwn;
+  return IsMarkOfOtherHardware(JoinPath(directory, kHardwareMarkPath)) ||
+         (PosixFileSystem().Exists(path).value_or(false) && ReadMark(path) != RunMark::kOwn);
 }
 
 absl::StatusOr<std::unique_ptr<FileLock>> MarkOpen(const std::string& host,

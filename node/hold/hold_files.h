@@ -58,8 +58,9 @@ void MarkRunning(const std::string& directory, bool running);
 enum class RunMark { kNone, kOwn, kCopied };
 RunMark ReadRunMark(const std::string& directory);
 
-// The mark of a disk whose sessions are valid. A copy lacks it, because it names its own file. These
-// ignore errors, and directories that are no data disk. Clearing a mark is durable and needs no space.
+// The mark of a disk whose sessions are valid. A copy lacks it, because it names its own file and
+// machine. These ignore errors, and directories that are no data disk. Clearing a mark is durable and
+// needs no space.
 void RenewStartMark(const std::string& directory);
 void ClearStartMark(const std::string& directory);
 // False if the disk has never had one.

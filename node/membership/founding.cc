@@ -4,9 +4,8 @@
 #include <netdb.h>
 
 #include "absl/algorithm/container.h"
+#include "common/rpc/grpc_server.h"
 #include "common/rpc/health_check.h"
-#include "common/rpc/server_call.h"
-#include "common/rpc/shardctl_client.h"
 #include "common/types/node_addresses.h"
 
 namespace ballast::standalone {
@@ -14,13 +13,9 @@ namespace {
 
 constexpr absl::Duration kPeerProbeTimeout = absl::Seconds(1);
 
-// True if a node without a cluster is waiting at `address`; see Joiner::HoldPort.
+// Only the health service answers a caller without credentials.
 bool IsWaiting(const std::string& address) {
-  return !AskHealth(address, "", kPeerProbeTimeout).value_or(true) &&
-         absl::IsUnimplemented(CallServer<v1::GetClusterResponse>(*MakeChannel(address), "",
-                                                                  v1::GetClusterRequest(),
-                                                                  kPeerProbeTimeout)
-                                   .status());
+  return AskHealth(address, kEmptyPeerHealth, kPeerProbeTimeout).value_or(false);
 }
 
 bool HasNoSuchHost(const std::string& address) {

@@ -184,6 +184,7 @@ class Joiner {
     }
 
     RETURN_IF_ERROR(HoldPort({}));
+    port_->SetEmptyPeer();
     return RetryFor(absl::InfiniteDuration(), [&] {
       const bool may_found = is_first && used_.empty() && !stored_.has_certificate();
       if (may_found && MayFoundCluster(others, join.bootstrap_alone)) return absl::OkStatus();
@@ -356,7 +357,7 @@ class Joiner {
     return !certificate.ok() || certificate->expires <= RealClock().WallNow();
   }
 
-  // Proves that the ports are free and the address leads here, and shows peers a node without a cluster.
+  // Proves that the ports are free and the address leads here.
   absl::Status HoldPort(const std::vector<std::string>& controllers) {
     if (port_ != nullptr) return absl::OkStatus();
     const std::string first = ListenAddress(options_.address);

@@ -129,8 +129,7 @@ void ApplyToNode(const s3::config::Settings& settings, Options& options,
 absl::Status ResolveMinioConfiguration(const CommandLine::Outcome& parsed,
                                        MinioVariables& variables, Options& options) {
   variables.Take(s3::config::kConsoleUrl);
-  for (const char* name : {"MINIO_POLICY_PLUGIN_URL", "MINIO_POLICY_OPA_URL", "MINIO_IAM_OPA_URL"})
-    options.conversion.has_policy_plugin |= !variables.Peek(name).empty();
+  options.conversion.variables = variables.values();
   for (const auto& variable : variables.values()) {
     for (const auto& [entry, values] : s3::config::SettingsOfVariables({variable})) {
       if (!s3::config::SubsystemOf(entry)->address.empty()) variables.Take(variable.first);

@@ -298,7 +298,7 @@ absl::Status MinioConversion::Survey() {
   auto survey = s3::importer::SurveyDisks(source_, cancel_, progress);
   RETURN_IF_ERROR(Explain(survey.status()));
   if (source_.vault->has_opened_a_key()) RETURN_IF_ERROR(CheckWrappingForMinioVault());
-  RETURN_IF_ERROR(s3::importer::CheckNoPolicyPlugin(source_, flags_.has_policy_plugin));
+  RETURN_IF_ERROR(s3::importer::CheckNothingEnds(source_, flags_.variables));
   LogEach("ballastd.conversion_note", survey->notes);
   LogEach("ballastd.not_convertible", survey->unconvertible);
   if (survey->unconvertible_count > 0 && !flags_.skip_unconvertible) {

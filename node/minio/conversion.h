@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,9 +37,9 @@ struct ConversionFlags {
   std::optional<bool> auto_encryption = std::nullopt;
   std::vector<std::string> hosts = {};  // the cluster addresses of a MinIO on several machines
   bool is_first_host = false;
-  bool has_weak_secret = false;      // it admits the hosts only until the store serves
-  bool protection_is_given = false;  // by --replicas or --erasure
-  bool has_policy_plugin = false;    // by a variable
+  bool has_weak_secret = false;                  // it admits the hosts only until the store serves
+  bool protection_is_given = false;              // by --replicas or --erasure
+  std::map<std::string, std::string> variables;  // all of MinIO's
   keys::VaultAccess vault = {};
 
   // INVALID_ARGUMENT with one line that names the flag.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/minio/defaults.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -8,8 +9,10 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "client/admin/access_keys.h"
 #include "common/base/status_macros.h"
 #include "common/env/file_system.h"
@@ -61,6 +64,15 @@ void ResolveMinioDefaults(const CommandLine::Outcome& parsed, MinioVariables& va
     const std::string origins = variables.Take("MINIO_API_CORS_ALLOW_ORIGIN");
     options.s3.cors_origins = {origins.empty() ? "*" : origins};
   }
+  constexpr char kStorageClass[] = "MINIO_STORAGE_CLASS_STANDARD";
+  const size_t disks =
+      options.store.disks.size() * std::max<size_t>(options.conversion.hosts.size(), 1);
+  uint32_t parity = 0;
+  if (absl::SimpleAtoi(absl::StripPrefix(variables.Peek(kStorageClass), "EC:"), &parity) &&
+      parity <= disks / 2) {
+    variables.Take(kStorageClass);
+    options.store.survived_at_first = parity;
+  }
   constexpr char kAuthType[] = "MINIO_PROMETHEUS_AUTH_TYPE";
   const std::string type = absl::AsciiStrToLower(variables.Peek(kAuthType));
   if (!parsed.given.contains("--public-metrics") && (type == "public" || type == "jwt")) {
@@ -78,14 +90,15 @@ absl::Status CreateDirectoryBuckets(client::Client& client, Options& options) {
   s3::Buckets buckets(client);
   std::vector<std::string> noted;
   for (const auto& [name, has_content] : directories) {
-    if (first) RETURN_IF_ERROR(ProvisionBuckets(client, {name}));
+    // A sync tool would copy the empty listing.
+    if (first && !has_content) RETURN_IF_ERROR(ProvisionBuckets(client, {name}));
     if (first ? has_content : !has_content && !buckets.HasRecord(name).value_or(true)) {
       noted.push_back(name);
     }
   }
   if (noted.empty()) return absl::OkStatus();
   options.notes.push_back(absl::StrCat(
-      first ? "these directories became empty buckets, and their files are not served: "
+      first ? "these directories did not become buckets, because their files would not be served: "
             : "directories become buckets only at the first start; use --buckets to create ",
       absl::StrJoin(noted, ", ")));
   return absl::OkStatus();

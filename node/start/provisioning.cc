@@ -27,6 +27,7 @@ namespace {
 constexpr char kKeyOption[] = "option key";
 constexpr char kBucketOption[] = "option bucket ";
 constexpr char kOptionValue[] = "value";
+constexpr char kOptionId[] = "id";
 
 std::string DigestOfKey(const client::AccessKey& key) {
   return s3::DigestOfValue(absl::StrCat(key.id, "\n", key.secret));
@@ -35,7 +36,8 @@ std::string DigestOfKey(const client::AccessKey& key) {
 // A start without the options forgets nothing.
 void RecordKey(const s3::StartOrigin& origin, const client::AccessKey& wanted) {
   if (wanted.secret.empty() && origin.Knows(kKeyOption)) return;
-  origin.Record(kKeyOption, {{kKeyOption, {{kOptionValue, DigestOfKey(wanted)}}}});
+  origin.Record(kKeyOption,
+                {{kKeyOption, {{kOptionValue, DigestOfKey(wanted)}, {kOptionId, wanted.id}}}});
 }
 
 // The stored key that the options refer to, or null.
@@ -70,6 +72,22 @@ absl::StatusOr<client::AccessKey> CreateFirstKey(client::AccessKeys& keys,
     return stored.secret == key.secret ? absl::OkStatus() : status;
   }));
   return key;
+}
+
+// The options named `previous` before, which may have leaked. Returns a note.
+absl::StatusOr<std::string> ReplaceSuppliedKey(client::AccessKeys& keys,
+                                               const std::string& previous,
+                                               const client::AccessKey& wanted) {
+  const auto disable = [](client::AccessKey& key) {
+    key.disabled = true;
+    return absl::OkStatus();
+  };
+  const absl::Status disabled =
+      previous.empty() ? absl::NotFoundError("") : keys.Change(previous, disable).status();
+  if (!absl::IsNotFound(disabled)) RETURN_IF_ERROR(disabled);
+  RETURN_IF_ERROR(CreateFirstKey(keys, wanted).status());
+  return disabled.ok() ? absl::StrCat("this key replaces '", previous, "', which is now disabled")
+                       : "";
 }
 
 struct BucketEntry {
@@ -151,6 +169,11 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client
     ASSIGN_OR_RETURN(const client::AccessKey created, CreateFirstKey(keys, wanted));
     result.id = created.id;
     result.generated_secret = wanted.secret.empty() ? created.secret : "";
+  } else if (!wanted.id.empty() && !wanted.secret.empty() && !is_repeated &&
+             origin.Knows(kKeyOption)) {
+    ASSIGN_OR_RETURN(result.note,
+                     ReplaceSuppliedKey(keys, origin.Latest(kKeyOption, kOptionId), wanted));
+    result.id = wanted.id;
   } else if (!wanted.id.empty()) {
     result.note =
         absl::StrCat("--access-key was NOT applied: the store has other keys, and '", wanted.id,

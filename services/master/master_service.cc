@@ -335,7 +335,7 @@ v1::NodeStorageStatus MasterService::DescribeNodeStorage() const {
     out.set_server_id(disk.server_id);
     out.set_metadata_bytes(disk.metadata_bytes);
     for (const std::string& lack : disk.lacks) out.add_lacks(PrintableText(lack));
-    out.set_device_id(DeviceId(disk.device));
+    out.set_device_id(DeviceId(disk.device, disk.path));
     out.set_metadata(disk.metadata == NodeDisk::Metadata::kCurrent   ? Disk::METADATA_CURRENT
                      : disk.metadata == NodeDisk::Metadata::kSyncing ? Disk::METADATA_SYNCING
                                                                      : Disk::METADATA_NONE);

@@ -26,6 +26,6 @@ def fence_as_moved(cluster, revision, *buckets):
 
 
 def is_fenced(cluster, key):
-    done = cluster.ballast("put", __file__, key, check=False, timeout=CALL_SECONDS)
+    done = cluster.ballast("put", __file__, key, "--no-bucket", check=False, timeout=CALL_SECONDS)
     assert done.returncode == 0 or OTHER_STORE in done.stderr, done.stderr
     return done.returncode != 0

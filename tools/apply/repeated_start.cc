@@ -2,6 +2,7 @@
 #include "tools/apply/repeated_start.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -40,13 +41,37 @@ bool AdmitsUsers(const api::PutIntegrationRequest& integration) {
   return absl::StartsWith(integration.entry(), "identity_");
 }
 
-// They can open a bucket or delete its objects.
+// Calls `visit` with the name of each setting as in BucketPlan, and its member. Object lock cannot be undone.
+template <typename Bucket, typename Visit>
+void ForEachSetting(Bucket& bucket, Visit visit) {
+  visit("versioning", bucket.versioning);
+  visit("retention", bucket.retention);
+  visit("encryption", bucket.encryption);
+  visit("tags", bucket.tags);
+  visit("cors", bucket.cors);
+  visit("lifecycle", bucket.lifecycle);
+  visit("policy", bucket.policy);
+  visit("quota", bucket.quota_bytes);
+  visit("owner", bucket.owner);
+  visit("undo", bucket.undo_window_ms);
+  visit("limits", bucket.limits);
+  visit("compression", bucket.compression);
+  visit("events", bucket.events);
+  for (auto& [field, document] : bucket.documents) visit(field, document);
+}
+
+std::string SettingText(const std::string& value) { return value; }
+std::string SettingText(uint64_t value) { return absl::StrCat(value); }
+std::string SettingText(const std::optional<uint64_t>& value) {
+  return value.has_value() ? SettingText(*value) : "";
+}
+std::string SettingText(const admin::Message& value) { return value.SerializeAsString(); }
+
 s3::FieldDigests DigestBucket(const WantedBucket& bucket) {
   s3::FieldDigests digests;
-  if (bucket.policy.has_value()) digests["policy"] = s3::DigestOfValue(bucket.policy->value);
-  if (bucket.owner.has_value()) digests["owner"] = s3::DigestOfValue(bucket.owner->value);
-  if (bucket.lifecycle.has_value())
-    digests["lifecycle"] = s3::DigestOfValue(bucket.lifecycle->value);
+  ForEachSetting(bucket, [&](const std::string& field, const auto& setting) {
+    if (setting.has_value()) digests[field] = s3::DigestOfValue(SettingText(setting->value));
+  });
   return digests;
 }
 
@@ -233,11 +258,13 @@ class RepetitionFilter {
     std::set<std::string> kept;
     for (const BucketPlan::Step& step : plan.steps) {
       const std::string field = step.setting == "anonymous" ? "policy" : step.setting;
-      if (repeated.contains(field) && (exists || field != "lifecycle")) kept.insert(field);
+      if (repeated.contains(field) && (exists || field == "policy" || field == "owner"))
+        kept.insert(field);
     }
     if (kept.empty()) return absl::OkStatus();
-    if (kept.contains("owner")) bucket.owner.reset();
-    if (kept.contains("lifecycle")) bucket.lifecycle.reset();
+    ForEachSetting(bucket, [&](const std::string& field, auto& setting) {
+      if (field != "policy" && kept.contains(field)) setting.reset();
+    });
     if (kept.contains("policy") && exists) {
       bucket.policy.reset();
       bucket.closes_acl = false;

@@ -6,8 +6,8 @@
 #include "tools/apply/document.h"
 #include "tools/apply/store.h"
 
-// A start applies what decides access only when the file has changed it. Otherwise every restart would undo
-// the revocations made by hand.
+// A start applies identities and the settings of buckets only when the file has changed them. Otherwise every
+// restart would undo a revocation or a stronger setting that was made by hand.
 
 namespace ballast::apply {
 

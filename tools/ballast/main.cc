@@ -72,8 +72,8 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   verbs.Section("objects", {"put", "get", "ls", "stat", "cp", "rm", "replicas"});
   verbs.Section("access", {"user", "policy", "apply", "openid", "ldap", "encryption", "credentials",
                            "secure", "sealing-key", "integration"});
-  verbs.Section("moving and recovering data",
-                {"import", "rewind", "backup", "restore", "record", "hold", "webhook"});
+  verbs.Section("moving and recovering data", {"import", "rewind", "backup", "restore",
+                                               "confirm-copy", "record", "hold", "webhook"});
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});
   verbs.Section("replication to another store", {"destination", "replicate"});
   verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});

@@ -59,7 +59,8 @@ class VolumeFinder {
  private:
   static std::optional<SpaceInfo> SpaceOn(const std::string& path, uint64_t device_id) {
     const absl::StatusOr<SpaceInfo> found = PosixFileSystem().Space(path);
-    if (!found.ok() || DeviceId(found->device) != device_id) return std::nullopt;
+    if (!found.ok() || DeviceIdOfDirectory(PosixFileSystem(), path) != device_id)
+      return std::nullopt;
     return *found;
   }
 

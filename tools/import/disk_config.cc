@@ -5,10 +5,12 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/env/file_system.h"
 #include "gateway/s3/config_effects.h"
 #include "gateway/s3/model/broker_targets.h"
 #include "gateway/s3/model/buckets.h"
@@ -104,19 +106,67 @@ config::CarryOver ClassifyConfiguration(DiskConfiguration& found, const config::
   return result;
 }
 
+// Those of all targets of the subsystem that are set.
+std::vector<std::string> ValuesOfKey(const config::Subsystem& row, absl::string_view key,
+                                     const config::Values& variables) {
+  const std::string prefix = config::VariableOf(row.name, key);
+  std::vector<std::string> values;
+  for (const auto& [name, value] : variables) {
+    if (name.starts_with(prefix) && !value.empty()) values.push_back(value);
+  }
+  return values;
+}
+
+// MinIO keeps each entry in a file of a subdirectory.
+bool HasQueuedEntry(const std::string& directory) {
+  FileSystem& fs = PosixFileSystem();
+  for (const std::string& target : fs.List(directory).value_or(std::vector<std::string>())) {
+    if (target.starts_with("minio-") &&
+        !fs.List(JoinPath(directory, target)).value_or(std::vector<std::string>()).empty()) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// Empty if there is none. The advice to skip completes the text.
+std::string LossOf(const config::Subsystem& row, const config::Values& variables) {
+  const bool is_lacking = row.is_unsupported() && !ValuesOfKey(row, row.address, variables).empty();
+  if (is_lacking && absl::StartsWith(row.name, "policy_")) {
+    return absl::StrCat("MinIO's ", row.name,
+                        " is not supported, so the stored policies would decide access in its "
+                        "place. Review them, and");
+  }
+  if (!absl::StartsWith(row.name, "notify_") && !absl::StartsWith(row.name, "audit_")) return "";
+  if (is_lacking) {
+    return absl::StrCat("MinIO's ", row.name, " would get no further entries; ", row.advice,
+                        ". Remove it from MinIO, or");
+  }
+  for (const std::string& directory : ValuesOfKey(row, "queue_dir", variables)) {
+    if (!HasQueuedEntry(directory)) continue;
+    return absl::StrCat("MinIO's ", row.name, " has undelivered entries in ",
+                        PrintableText(directory), ". Run MinIO until it has sent them, or");
+  }
+  return "";
+}
+
 }  // namespace
 
-absl::Status CheckNoPolicyPlugin(const MinioDisks& disks, bool has_variable) {
+absl::Status CheckNothingEnds(const MinioDisks& disks, const config::Values& variables) {
   if (disks.skips_locked) return absl::OkStatus();
   ASSIGN_OR_RETURN(const minio::Deployment deployment,
                    minio::OpenDeployment(disks.paths, disks.files));
   const auto server = ReadServerConfig(deployment, disks).value_or(minio::ServerConfig());
-  for (const char* entry : {"policy_plugin", "policy_opa"}) {
-    if (!has_variable && !config::IsInUse(server.settings, entry)) continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat("MinIO's ", entry,
-                     " is not supported, so the stored policies would decide access in its place. "
-                     "Review them, and start with --skip-unconvertible"));
+  config::Values all = variables;
+  for (const auto& [entry, values] : server.settings) {
+    if (config::SubsystemOf(entry) == nullptr || !config::IsInUse(server.settings, entry)) continue;
+    for (const auto& [key, value] : values) all.emplace(config::VariableOf(entry, key), value);
+  }
+  if (auto former = all.extract("MINIO_IAM_OPA_URL")) all["MINIO_POLICY_OPA_URL"] = former.mapped();
+  for (const config::Subsystem& row : config::Subsystems()) {
+    const std::string loss = LossOf(row, all);
+    if (!loss.empty())
+      return absl::FailedPreconditionError(absl::StrCat(loss, " start with --skip-unconvertible"));
   }
   return absl::OkStatus();
 }

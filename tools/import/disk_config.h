@@ -14,9 +14,11 @@
 
 namespace ballast::s3::importer {
 
-// FAILED_PRECONDITION if a plugin decided access, unless `disks.skips_locked`: the stored policies,
-// which MinIO did not use, may allow more.
-absl::Status CheckNoPolicyPlugin(const MinioDisks& disks, bool has_variable);
+// FAILED_PRECONDITION, unless `disks.skips_locked`, if MinIO's configuration or its `variables` have
+//   * a plugin that decided access: the stored policies, which MinIO did not use, may allow more;
+//   * a kind of event or audit target that Ballast lacks;
+//   * a queue with undelivered events.
+absl::Status CheckNothingEnds(const MinioDisks& disks, const config::Values& variables);
 
 // What AdoptConfiguration would do. It only reads.
 absl::StatusOr<config::CarryOver> SurveyConfiguration(const MinioDisks& disks);

@@ -11,6 +11,7 @@
 #include "tools/import/disk_space.h"
 #include "tools/import/disk_store.h"
 #include "tools/import/identity_import.h"
+#include "tools/import/import_origin.h"
 #include "tools/import/live/headroom.h"
 #include "tools/import/master_key.h"
 #include "tools/import/minio/disk_files.h"
@@ -71,8 +72,7 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   ASSIGN_OR_RETURN(const Selection selection, SelectBuckets(import.selection, deployment, source));
   StoreJob job{import.options, source, destination, report, import.cancel, admin};
   job.import_bucket = import.import_bucket;
-  // A conversion replaces everything, and is not repeated.
-  if (!import.options.adopts_configuration) job.origin = "disks " + deployment.id;
+  job.origin = OriginOfDeployment(deployment.id);
   SpaceGate gate(admin, import.disks.paths);
   RemovalQueue removals(deployment, report, import.await_safety);
   if (import.options.consume && !import.options.dry_run) {

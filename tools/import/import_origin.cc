@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/supplied_identities.h"
 
@@ -19,6 +20,20 @@ absl::Status CallIfSupported(const StoreJob& job, const api::RecordOriginRequest
 }
 
 }  // namespace
+
+std::string OriginOfDeployment(const std::string& minio_id) { return "disks " + minio_id; }
+
+std::string OriginOfUrl(StoreJob job, absl::string_view url) {
+  StoreRequest request;
+  request.admin_route = "info";
+  const StoreReply reply = job.source.Call(request).value_or(StoreReply());
+  auto info = nlohmann::json::parse(reply.body, nullptr, /*allow_exceptions=*/false);
+  if (info.is_object() && info["deploymentID"].is_string()) {
+    job.origin = OriginOfDeployment(info["deploymentID"].get<std::string>());
+    if (!ReadImportOrigin(job).value_or(Supplied()).empty()) return job.origin;
+  }
+  return std::string(absl::StripSuffix(url, "/"));
+}
 
 absl::StatusOr<Supplied> ReadImportOrigin(const StoreJob& job) {
   api::RecordOriginRequest request;

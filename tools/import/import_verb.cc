@@ -10,7 +10,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -30,6 +29,7 @@
 #include "tools/import/bucket_import.h"
 #include "tools/import/disk_import.h"
 #include "tools/import/identity_import.h"
+#include "tools/import/import_origin.h"
 #include "tools/import/live/hidden_keys.h"
 #include "tools/import/master_key.h"
 #include "tools/import/minio_vault.h"
@@ -372,7 +372,7 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
                command.cancel,
                AdminOf(command),
                RecordingImporter(command, arguments.source.url)};
-  job.origin = std::string(absl::StripSuffix(arguments.source.url, "/"));
+  job.origin = OriginOfUrl(job, arguments.source.url);
   if (arguments.copies_identities()) ImportSourceIdentities(job, arguments.source);
   if (arguments.selection.empty()) CloseRemovedBuckets(job, selection);
   ImportBuckets(job, selection).IgnoreError();  // it is in the report
@@ -419,9 +419,10 @@ void AddStoreFlags(FlagSet& flags, StoreOptions& store, std::string& secret_file
   const std::string flag = absl::StrCat("--", store.name);
   flags
       .String(flag + "-key", &store.key_id,
-              store.is_source ? "Access key id for the source; read access is enough"
-                              : "Access key id for the destination (default: a temporary key, "
-                                "created through --cluster)")
+              store.is_source
+                  ? "Access key id for the source; with --no-hidden-keys, read access is enough"
+                  : "Access key id for the destination (default: a temporary key, "
+                    "created through --cluster)")
       .Secret(flag + "-secret", &store.secret, "Secret of that key; prefer the variable or a file")
       .String(flag + "-secret-file", &secret_file, "File that contains the secret")
       .String(flag + "-ca", &store.ca_file,

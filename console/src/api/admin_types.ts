@@ -21,6 +21,11 @@ export interface AdminMethods {
    * of a leader differs from the caller's by more than five minutes.
    */
   ConfirmClock: { request: ConfirmClockRequest; response: ClockState; streams: false };
+  /**
+   * Declares that this copy or restored store is the store, and that its original does not run. It then sends to
+   * its destinations and event targets again.
+   */
+  ConfirmCopy: { request: ConfirmCopyRequest; response: ConfirmCopyResponse; streams: false };
   /** The cluster's settings. */
   GetSettings: { request: GetSettingsRequest; response: Settings; streams: false };
   /** Changes the settings that are present in the request, and returns all. */
@@ -218,6 +223,11 @@ export interface AdminMethods {
    */
   ImportIdentities: { request: ImportIdentitiesRequest; response: ImportIdentitiesResponse; streams: false };
   /**
+   * Records what an import or a provisioning file has supplied, so that a later one can tell its source's changes
+   * from those made in this store. Returns all records of an import's source.
+   */
+  RecordOrigin: { request: RecordOriginRequest; response: RecordOriginResponse; streams: false };
+  /**
    * Stores the identities and bucket settings of a store that replicates to this one, with rights that cannot
    * change anything here. It removes nothing. FAILED_PRECONDITION after PromoteCopy.
    */
@@ -278,7 +288,8 @@ export interface AdminMethods {
   GetBucketSetting: { request: GetBucketSettingRequest; response: BucketSetting; streams: false };
   /**
    * Replaces or removes the S3 document of a bucket's setting, with the checks of S3. Users send the S3 request
-   * instead. A policy that replaces one for anonymous requests only keeps that scope; SetPolicy ends it.
+   * instead. A policy that replaces one for anonymous requests only keeps that scope, unless it adds a statement
+   * that names a user. SetPolicy ends it.
    */
   SetBucketSetting: { request: SetBucketSettingRequest; response: BucketSetting; streams: false };
   /** The buckets with their usage and settings. */
@@ -891,6 +902,13 @@ export interface ConfirmClockRequest {
   unix_ms?: number;
 }
 
+export type ConfirmCopyRequest = Record<string, never>;
+
+export interface ConfirmCopyResponse {
+  /** false: nothing has changed */
+  was_unconfirmed: boolean;
+}
+
 export interface Controller {
   address: string;
   /** "voter", "learner" or "spare" */
@@ -1233,8 +1251,8 @@ export interface DestinationSettings {
   /** 0: unlimited */
   bandwidth_bytes_per_second?: number;
   /**
-   * SSE-S3 objects and access keys may be sent over plain HTTP, and objects unencrypted to a store that cannot
-   * encrypt.
+   * Encrypted objects and access keys may be sent over plain HTTP, and objects unencrypted to another kind of store
+   * that cannot encrypt.
    */
   allow_plaintext?: boolean;
   /** http[s]://HOST[:PORT]; empty: none. Never logged. */
@@ -1465,7 +1483,9 @@ export type FindingCode =
   | "CODE_KEY_SERVICE_UNAVAILABLE"
   | "CODE_DIRECTORY_UNAVAILABLE"
   | "CODE_SEALING_KEY_UNWRAPPED"
-  | "CODE_EXPIRY_DELAYED";
+  | "CODE_EXPIRY_DELAYED"
+  | "CODE_MASTER_KEY_ON_DISKS"
+  | "CODE_MASTER_KEY_MISSING";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -2914,6 +2934,22 @@ export interface OpenIdProvider {
   service_accounts: string[];
 }
 
+/** Digests of the values that a source has supplied (docs/internals/formats/origin_records.md). */
+export interface OriginEntry {
+  /** a kind, a space and a name, such as "user alice" */
+  name: string;
+  /** a JSON object of strings, by field; empty in a request: forgets the entry */
+  digests: string;
+}
+
+/** Digests of the values that a source has supplied (docs/internals/formats/origin_records.md). */
+export interface OriginEntryInput {
+  /** a kind, a space and a name, such as "user alice" */
+  name?: string;
+  /** a JSON object of strings, by field; empty in a request: forgets the entry */
+  digests?: string;
+}
+
 export interface PlanRebalanceRequest {
   /** to list, 0 to 1000 */
   moves?: number;
@@ -3322,6 +3358,18 @@ export interface ReclaimSpaceRequest {
   bucket?: string;
 }
 
+export interface RecordOriginRequest {
+  /** of an import, such as its URL; empty: a provisioning file */
+  source?: string;
+  /** each replaces the one of its name */
+  entries?: OriginEntryInput[];
+}
+
+export interface RecordOriginResponse {
+  /** only for a request with a source and without entries */
+  entries: OriginEntry[];
+}
+
 /** What the store survives now (docs/operations/status.md). */
 export interface Redundancy {
   /** `headline` and `details` in one line */
@@ -3601,7 +3649,7 @@ export interface ReplicationProgress {
   oldest_unix_ms: number;
   /** up to 10, if requested */
   failures: ReplicationProgressFailure[];
-  /** if requested and keys are pending: why the remote bucket cannot be reached now */
+  /** if requested: why the remote bucket cannot be reached now */
   destination_error: string;
   /** not in WaitForReplication */
   limitations: CopyLimitation[];
@@ -3761,10 +3809,10 @@ export interface RewindResponseTotals {
 export interface RotateEncryptionRequest {
   /**
    * Its first key wraps the ring from now on. It must also hold the present master key, unless that is the sealing
-   * key. Absent: the sealing key. A ring leaves Vault only by one of the flags below.
+   * key. Absent: the present master key. A ring leaves Vault only by one of the flags below.
    */
   key_file?: KeyFile;
-  /** wrap the ring with the sealing key in any case */
+  /** replaces an earlier sealing key with the present one */
   to_sealing_key?: boolean;
   /** wrap the ring and all named keys with Vault; `key_file` only opens them */
   to_vault?: boolean;
@@ -3942,8 +3990,8 @@ export interface ServerStatus {
   /** a write has just failed on it, so new chunks may do without it */
   fails_writes: boolean;
   /**
-   * An estimate of the part of used_bytes that only undo windows and the grace period hold. Writes take it when
-   * they need it. A master reports that of its group, and the admin service the sum.
+   * An estimate of the part of used_bytes that only default undo windows and the grace period hold. Writes take it
+   * when they need it. A master reports that of its group, and the admin service the sum.
    */
   deleted_bytes: number;
   /** as in Heartbeat */

@@ -93,8 +93,6 @@ absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
 // What the starts have supplied is never returned, because it includes the digests of the store's secrets.
 absl::StatusOr<api::RecordOriginResponse> RecordOrigin(Call& call,
                                                        const api::RecordOriginRequest& request) {
-  const std::string origin =
-      request.source().empty() ? s3::kStartOrigin : "import " + request.source();
   s3::Supplied changes;
   for (const api::OriginEntry& entry : request.entries()) {
     s3::FieldDigests& digests = changes[entry.name()];
@@ -105,10 +103,13 @@ absl::StatusOr<api::RecordOriginResponse> RecordOrigin(Call& call,
     json.get_to(digests);
   }
   api::RecordOriginResponse response;
-  if (!changes.empty()) {
-    RETURN_IF_ERROR(s3::ChangeOrigin(call.client, origin, changes));
-  } else if (!request.source().empty()) {
-    ASSIGN_OR_RETURN(const s3::Supplied supplied, s3::ReadOrigin(call.client, origin));
+  if (request.source().empty()) {
+    RETURN_IF_ERROR(s3::ChangeOrigin(call.client, s3::kStartOrigin, changes));
+  } else if (!changes.empty()) {
+    RETURN_IF_ERROR(s3::ChangeOriginOfImport(call.client, request.source(), changes));
+  } else {
+    ASSIGN_OR_RETURN(const s3::Supplied supplied,
+                     s3::ReadOriginOfImport(call.client, request.source()));
     for (const auto& [name, digests] : supplied)
       *response.add_entries() = OriginMessage(name, digests);
   }

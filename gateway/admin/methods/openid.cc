@@ -111,9 +111,10 @@ absl::StatusOr<api::RemoveOpenIdProviderResponse> RemoveOpenIdProvider(
   s3::oidc::ProviderStore store(call.client);
   api::RemoveOpenIdProviderResponse response;
   if (const auto stored = store.Read(request.name()); stored.ok() && !stored->nodes.empty()) {
-    response.add_warnings(
-        "it returns at the next start of a node that still has its MINIO_IDENTITY_OPENID_* "
-        "variables or --service-accounts, or while 'mc admin config' has it");
+    return absl::FailedPreconditionError(
+        "the next start would bring this provider back; restart the nodes without its "
+        "MINIO_IDENTITY_OPENID_* variables or --service-accounts, or remove it with 'mc admin "
+        "config', and then run this command to remove its users");
   }
   ASSIGN_OR_RETURN(const uint64_t users, store.Remove(request.name()));
   response.set_removed(request.name());

@@ -6,7 +6,9 @@
 #include <string>
 #include <utility>
 #include <vector>
+#include "absl/algorithm/container.h"
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/object/object_lister.h"
@@ -22,6 +24,7 @@
 #include "gateway/admin/methods/key_restorer.h"
 #include "gateway/admin/methods/undo.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/lifecycle_rules.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/rewind_planner.h"
@@ -114,6 +117,18 @@ class Rewinder {
     return perform();
   }
 
+  // Whether a version that the key's first known entry replaced would be gone by now.
+  bool MayHaveExpired(const s3::RewindStep& step) const {
+    if (step.first_written_unix_ms == 0) return false;
+    const absl::Time replaced =
+        absl::FromUnixMillis(static_cast<int64_t>(step.first_written_unix_ms));
+    const absl::string_view name = absl::string_view(step.key).substr(bucket_.name.size() + 1);
+    return absl::c_any_of(lifecycle_, [&](const s3::LifecycleRule& rule) {
+      return absl::StartsWith(name, rule.prefix) &&
+             replaced + rule.noncurrent_age <= RealClock().WallNow();
+    });
+  }
+
   absl::Status CheckMayUndelete() const {
     return call_.may_change_reserved_keys
                ? absl::OkStatus()
@@ -175,6 +190,10 @@ class Rewinder {
       return absl::NotFoundError(
           "versioning was not enabled at that time, and the undo window does not reach back to it; "
           "left unchanged");
+    }
+    if (!knows_removals_ && MayHaveExpired(step)) {
+      return absl::NotFoundError(
+          "a lifecycle rule may have removed its version of that time; left unchanged");
     }
     if (step.kind == Kind::kUndelete) RETURN_IF_ERROR(CheckMayUndelete());
     RETURN_IF_ERROR(restorer_.Check(step.version));
@@ -245,6 +264,7 @@ class Rewinder {
   const s3::Bucket& bucket_;
   const Stream<api::RewindResponse> stream_;
   KeyRestorer restorer_;
+  const std::vector<s3::LifecycleRule> lifecycle_ = s3::ParseLifecycle(bucket_.lifecycle);
   bool knows_removals_ = false;  // all that followed the time
   std::atomic<uint64_t> keys_ = 0;
   std::atomic<uint64_t> bytes_ = 0;

@@ -159,7 +159,8 @@ absl::StatusOr<bool> DeletedBuckets::Keep(const Bucket& deleted, const std::stri
     const absl::Status stored = Store(deleted.name, record);
     const v1::Reason reason = ReasonOf(stored);
     if (reason == v1::REASON_GENERATION_MISMATCH) continue;
-    if (reason == v1::REASON_NO_SPACE || reason == v1::REASON_METADATA_FULL) {
+    const bool gives_way = UndoWindowOf(deleted).value_or(UndoWindow()).value_or(0) == 0;
+    if (gives_way && (reason == v1::REASON_NO_SPACE || reason == v1::REASON_METADATA_FULL)) {
       LogWarning("s3.deleted_bucket_not_kept",
                  {{"bucket", deleted.name}, {"why", "the store is full"}});
       return false;

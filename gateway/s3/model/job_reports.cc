@@ -12,6 +12,7 @@
 #include "client/records/envelope.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/types/node_storage.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/overload.h"
 
@@ -125,7 +126,7 @@ client::Findings FindFailingEndpointJobs(client::Client& client, client::Cancell
       if (!client::HasShapeOf(problem, {{"text", ""}, {"remedy", ""}})) continue;
       const v1::Finding::Code code = CodeOfJobReport(problem);
       findings.push_back(
-          client::MakeFinding(code, v1::Finding::SEVERITY_WARNING, subject,
+          client::MakeFinding(code, SeverityOfJobFinding(code), subject,
                               absl::StrCat(subject.name, ": ", problem["text"].get<std::string>()),
                               {problem["remedy"].get<std::string>()}));
     }

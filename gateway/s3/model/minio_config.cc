@@ -135,7 +135,8 @@ constexpr Subsystem kSubsystems[] = {
     {.name = "cache", .address = "endpoint", .advice = "use a caching proxy"},
 
     {.name = "storage_class",
-     .ignored = "standard rrs=EC:1 optimize=availability inline_block",
+     .ignored = "rrs=EC:1 optimize=availability inline_block",
+     .unsupported = "standard",
      .advice = "see 'ballast protection'"},
     {.name = "heal",
      .ignored = "bitrotscan=off max_sleep=250ms max_io=100 drive_workers",

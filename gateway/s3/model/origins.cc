@@ -7,6 +7,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/crc32c.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
@@ -15,7 +17,8 @@
 namespace ballast::s3 {
 namespace {
 
-constexpr size_t kOriginsMax = 10'000;
+constexpr size_t kOriginsMax = 100'000;
+constexpr uint32_t kImportParts = 128;
 constexpr size_t kDigestBytes = 12;
 constexpr int kOriginAttemptsMax = 32;
 
@@ -63,6 +66,10 @@ absl::Status TryChangeOrigin(client::Client& client, const std::string& origin,
                                      stored.generation);
 }
 
+std::string PartOfImport(const std::string& source, uint32_t part) {
+  return absl::StrCat("import ", source, " ", part);
+}
+
 }  // namespace
 
 std::string DigestOfValue(absl::string_view value) {
@@ -92,6 +99,25 @@ absl::Status ChangeOrigin(client::Client& client, const std::string& origin,
   }
 }
 
+absl::StatusOr<Supplied> ReadOriginOfImport(client::Client& client, const std::string& source) {
+  Supplied all;
+  for (uint32_t part = 0; part < kImportParts; ++part) {
+    ASSIGN_OR_RETURN(Supplied supplied, ReadOrigin(client, PartOfImport(source, part)));
+    all.merge(supplied);
+  }
+  return all;
+}
+
+absl::Status ChangeOriginOfImport(client::Client& client, const std::string& source,
+                                  const Supplied& changes) {
+  std::map<uint32_t, Supplied> parts;
+  for (const auto& entry : changes)
+    parts[ComputeCrc32c(entry.first).value % kImportParts].insert(entry);
+  for (const auto& [part, entries] : parts)
+    RETURN_IF_ERROR(ChangeOrigin(client, PartOfImport(source, part), entries));
+  return absl::OkStatus();
+}
+
 absl::StatusOr<StartOrigin> StartOrigin::Read(client::Client& client, const std::string& node) {
   StartOrigin origin(client, node);
   ASSIGN_OR_RETURN(origin.own_, ReadOrigin(client, origin.own_name_));
@@ -110,6 +136,11 @@ bool StartOrigin::Repeats(const std::string& entry, const std::string& field,
     return found != nullptr && *found == digest;
   };
   return has_it(own_) || has_it(latest_);
+}
+
+std::string StartOrigin::Latest(const std::string& entry, const std::string& field) const {
+  const std::string* const found = FindDigest(latest_, entry, field);
+  return found == nullptr ? "" : *found;
 }
 
 void StartOrigin::Record(absl::string_view prefix, Supplied now) const {

@@ -33,6 +33,12 @@ absl::StatusOr<Supplied> ReadOrigin(client::Client& client, const std::string& o
 absl::Status ChangeOrigin(client::Client& client, const std::string& origin,
                           const Supplied& changes);
 
+// The same for the source of an import. That records one bucket at a time, so its entries are spread over
+// several records.
+absl::StatusOr<Supplied> ReadOriginOfImport(client::Client& client, const std::string& source);
+absl::Status ChangeOriginOfImport(client::Client& client, const std::string& source,
+                                  const Supplied& changes);
+
 // What earlier starts have supplied. A node that restarts with its old options must not undo the new
 // ones of another, so each also has a record of its own.
 class StartOrigin {
@@ -42,6 +48,8 @@ class StartOrigin {
 
   bool Knows(const std::string& entry) const;
   bool Repeats(const std::string& entry, const std::string& field, const std::string& digest) const;
+  // As any node has supplied it last; empty if none has.
+  std::string Latest(const std::string& entry, const std::string& field) const;
   // `now` has all of this node's entries whose names start with `prefix`. A store that is full must
   // still start, so a failure is only logged.
   void Record(absl::string_view prefix, Supplied now) const;

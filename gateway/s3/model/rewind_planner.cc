@@ -117,6 +117,7 @@ RewindStep RewindPlanner::Finish(const std::string& key) {
   } else if (step.kind == RewindStep::Kind::kDelete && then == nullptr) {
     const v1::ObjectInfo* const first = entries_.rbegin()->second.object.get();
     step.needs_all_removals = first != nullptr && first->version_id() == 0;
+    step.first_written_unix_ms = entries_.rbegin()->second.written_unix_ms;
   }
   newest_.reset();
   entries_.clear();

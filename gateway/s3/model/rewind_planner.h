@@ -32,6 +32,8 @@ struct RewindStep {
   // Of kDelete: the key's first object was written without versioning, so it may have replaced one.
   // The step is right only if every entry that was removed after the time is known.
   bool needs_all_removals = false;
+  // Of kDelete: when the key's first known entry was written, if that was after the time; otherwise 0.
+  uint64_t first_written_unix_ms = 0;
 };
 
 // Decides the steps of a rewind. For each key it takes the entries and then the deleted entries, both newest

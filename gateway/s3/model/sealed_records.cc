@@ -35,10 +35,12 @@ absl::Status SealedRecords::Store(const std::string& name, const SealedRecord& r
     return InvalidArgument(absl::StrCat(
         "a ", kind_.noun, "'s name has 1 to 64 letters, digits, hyphens and underscores"));
   }
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
-  if (names.size() >= kind_.count_max && !absl::c_linear_search(names, name)) {
-    return InvalidArgument(
-        absl::StrCat("a store has at most ", kind_.count_max, " ", kind_.noun, "s"));
+  if (generation.value_or(0) == 0) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
+    if (names.size() >= kind_.count_max && !absl::c_linear_search(names, name)) {
+      return InvalidArgument(
+          absl::StrCat("a store has at most ", kind_.count_max, " ", kind_.noun, "s"));
+    }
   }
   ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, keys_.Fetch());
   const std::string& sealing_key = sealing.current;

@@ -93,7 +93,7 @@ class CredentialsTest(AccessCase):
         self.assertEqual(error_code(self.anonymous.get_object, Bucket="listable", Key="k"), "AccessDenied")
 
     def test_a_user_cannot_claim_objects_by_creating_their_bucket(self):
-        self.put("native/k", b"stored through gRPC")
+        self.put("native/k", b"stored through gRPC", "--no-bucket")
         _, _, s3 = self.new_user(flags=["--create-buckets"])
         self.assertEqual(error_code(s3.create_bucket, Bucket="native"), "BucketAlreadyExists")
         self.assertEqual(error_code(self.root.create_bucket, Bucket="native"), "ok")

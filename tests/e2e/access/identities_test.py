@@ -107,6 +107,7 @@ class IdentitiesTest(AdminCase):
             (decision["basis"], decision["policy"], decision.get("group")), ("named_policy", "frozen", None)
         )
         self.assertIn("attached to user 'alice'", self.cli("policy", "delete", "frozen", status=1))
+        self.assertIn("not attached", self.cli("policy", "detach", "frzoen", "--user", "alice", status=1))
         self.cli("policy", "detach", "frozen", "--user", "alice")
         self.cli("policy", "delete", "frozen")
         self.writes("OK", "alice")

@@ -84,14 +84,13 @@ class BucketCommandTest(AdminCase):
         def statuses():
             return [RawClient(self.url, None, None).send("GET", path).status for path in ("/data", "/data/key")]
 
-        self.client.put_object(Bucket="data", Key="key", Body=b"1")
+        self.client.put_object(Bucket="data", Key="key", Body=b"1", ACL="public-read")
         everybody = {"Type": "Group", "URI": "http://acs.amazonaws.com/groups/global/AllUsers"}
         self.set("acl", json.dumps({"Grants": [{"Grantee": everybody, "Permission": "READ"}]}))
         self.assertIn("ACL", self.bucket("public data"))
         for mode, expected in (("read", [403, 200]), ("download", [200, 200]), ("off", [403, 403])):
             self.assertIn(f"public {mode}", self.bucket(f"public data {mode}"))
             self.assertEqual(statuses(), expected)
-        self.assertIn("a public ACL of their own stay public", self.notes("bucket public data off"))
         for effect, mode, status in (("Allow", "off", 1), ("Deny", "read", 1), ("Deny", "off", 0)):
             custom = policy(effect, "s3:GetObjectTagging", Principal="*")
             self.set("policy", custom)

@@ -115,7 +115,10 @@ class EndpointObjectsTest(unittest.TestCase):
 
     def test_objects_make_the_round_trip(self):
         for key in ODD_KEYS:
-            self.remote("put", "-", f"files/{key}", data=key.encode())
+            if key.endswith("/"):  # put takes it for a prefix
+                self.client.put_object(Bucket="files", Key=key, Body=key.encode())
+            else:
+                self.remote("put", "-", f"files/{key}", data=key.encode())
             self.remote("cp", f"files/{key}", "s3://files/copy")
             self.assert_stored("copy", key.encode())
             self.assertEqual(self.remote("get", f"files/{key}", "-"), key.encode())
@@ -199,13 +202,14 @@ class EndpointObjectsTest(unittest.TestCase):
             "no such object": ["get files/none out", "stat files/none", "rm files/none", "cp files/none files/k",
                                "get -r files/none dir"],
             "NoSuchBucket": ["put - none/k", "stat none/k", "ls none/"],
-            "BUCKET/KEY": ["put - new/", "put - new", "rm other/", "rm s3://other", "stat /k"],
+            "BUCKET/KEY": ["put - new", "rm other/", "rm s3://other", "stat /k"],
             "exists": ["put - files/k --if-generation-match 0"],
             "onto itself": ["cp files/k s3://files/k"],
             "--meta": ["put - files/k --meta a:b=c", "put - files/k --meta a=1 --meta A=2"],
         }.items():
             for command in commands:
                 self.assert_fails(text, *command.split())
+        self.assertIn("BUCKET/KEY", self.remote("put", "-", "new/", status=2))
         self.assert_fails("exists", "put", "-", "files/k", "--if-generation-match", "0", data=LARGE)
 
         key = json.loads(self.direct("key", "create", "--read-only", "--bucket", "files", "--json"))

@@ -242,7 +242,8 @@ class MethodsTest(AdminCase):
             ('{"name": "alice"', "not valid JSON"),
             ("[" * 100000, "nested too deeply"),
             (b'{"name": "\xff"}', "not valid JSON"),
-            ('{"x": [' + "{}," * 300000 + "{}]}", "unknown field 'x'"),
+            ('{"x": [' + "{}," * 30000 + "{}]}", "unknown field 'x'"),
+            ('{"x": [' + "{}," * 300000 + "{}]}", "values"),
             (json.dumps({"name": "alice", "email": "a" * (1 << 20)}), "larger than 1 MiB"),
         ):
             outcome = self.root.post("CreateUser", body)

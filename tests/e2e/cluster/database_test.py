@@ -31,7 +31,7 @@ class DatabaseTest(MachinesCase):
         (self.scratch / "in").mkdir()
         for number in range(VALUES):
             (self.scratch / "in" / str(number)).write_bytes(os.urandom(VALUE_BYTES))
-        a.output("ballast", "put", "-r", self.scratch / "in", "many/")
+        a.output("ballast", "put", "-r", self.scratch / "in", "many/", "--no-bucket")
         for name in "bc":
             self.machine(name).start("--join", a.invite(), *SMALL_CACHE)
         machines = self.named("abc")

@@ -121,6 +121,7 @@ class GrowthTest(MachinesCase):
             operator.output("ballast", "node", "remove", leaving.name)
             self.assertEqual(leaving.wait_exit(), 2, "systemd would restart it")
             self.assertIn("was removed from its cluster", leaving.log())
+            self.assertEqual([path for disk in leaving.disks for path in disk.glob("security/sealing*")], [])
         self.wait_for_voters(self.named("abc"))
         self.assert_early_objects_on(self.named("abc"))
         self.assert_refused(self.wait_for("the copy is refused", lambda: d.run(*with_copy),

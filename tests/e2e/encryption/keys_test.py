@@ -93,6 +93,8 @@ class KeysTest(EncryptionCase):
         self.stop()
         (self.scratch / "master.key").unlink()
         self.serve(*FLAG, "disk")
+        poll_until(lambda: "MASTER_KEY_MISSING" in self.ballast("status", "--json"), 30, "a finding")
+        self.ballast("status", "--check", status=1)
         for lines in (None, [NEW], [OLD[:-1]]):
             if lines:
                 self.write_keys(*lines)

@@ -47,6 +47,8 @@ class Debian12Test(StoreCase):
         settings = root.run("echo 'region = moon' >>/etc/ballast/ballastd.conf; cat /etc/ballast/*")
         root.run("dpkg -i /tmp/*.deb; dpkg --remove ballast; test ! -e /usr/bin/ballastd; dpkg -i /tmp/*.deb")
         self.assertEqual(root.run("cat /etc/ballast/*"), settings)
+        root.run("echo MINIO_KMS_SECRET_KEY=k >>/etc/ballast/credentials; dpkg --purge ballast")
+        root.run("sed -i /KMS/d /etc/ballast/credentials; dpkg -i /tmp/*.deb")
         root.run("dpkg --purge ballast; test ! -e /etc/ballast; dpkg -i /tmp/*.deb")
         self.assert_files(self.start_service(root))
         self.stop()

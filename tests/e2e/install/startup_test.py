@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """ballastd's command line, environment and config file, its key, and the permissions of its files."""
 
+import json
 import os
 import stat
 import subprocess
@@ -101,7 +102,7 @@ class StartupTest(StoreCase):
         self.assertIn(f" security/sealing-{needed}.key", self.start(BALLASTD, "d"))
         self.assertRegex(self.call("ballast", "status", "-v"),
                          rf"warning +a sealing key is missing: .*1 access key .* security/sealing-{needed}\.key")
-        self.assertIn("CODE_SEALING_KEY_MISSING", self.call("ballast", "--json", "status"))
+        self.assertIn("CODE_SEALING_KEY_MISSING", self.call("ballast", "--json", "status", "--check", status=1))
         self.stop()
         self.call("install", "-t", "d/security", f"kept/sealing-{needed}.key")
         self.start(BALLASTD, "d")
@@ -150,6 +151,35 @@ class StartupTest(StoreCase):
         self.stop()
         self.start(BALLASTD, "d", "--access-key", "fresh", "--secret-key", "fresh-secret")
         self.assertEqual(self.s3("fresh", "fresh-secret").list_buckets()["Buckets"], [])
+
+    def test_a_new_pair_of_credentials_replaces_the_supplied_one(self):
+        self.start(BALLASTD, "d", "--access-key", "leaked", "--secret-key", "leaked-secret")
+        self.call("ballast", "key", "create", "--id", "other", "--secret", "other-secret")
+        self.stop()
+        self.start(BALLASTD, "d", "--access-key", "fresh", "--secret-key", "fresh-secret")
+        for key in ("fresh", "other"):
+            self.assertEqual(self.s3(key, f"{key}-secret").list_buckets()["Buckets"], [])
+        self.assertRaises(ClientError, self.s3("leaked", "leaked-secret").list_buckets)
+
+    def test_a_restart_weakens_no_bucket_until_its_file_changes(self):
+        def restart(undo):
+            (self.scratch / "store.yaml").write_text(f"buckets: [{{name: files, undo: {undo}, encryption: false}}]")
+            self.start(BALLASTD, "d", "--access-key", "admin", "--secret-key", "swordfish", "--provision", "store.yaml")
+            return json.loads(self.call("ballast", "--json", "bucket", "undo", "files"))["window_ms"] // 3_600_000
+
+        self.assertEqual(restart("1h"), 1)
+        self.call("ballast", "bucket", "undo", "files", "7d")
+        self.call("ballast", "bucket", "encryption", "files", "on")
+        for undo, hours in (("1h", 168), ("2h", 2)):
+            self.stop()
+            self.assertEqual(restart(undo), hours)
+            self.assertIn("ServerSideEncryption", self.s3("admin", "swordfish").put_object(Bucket="files", Key="k"))
+
+    def test_a_new_store_has_the_parity_of_minios_variable(self):
+        self.assertIn("at most 4", self.call(BALLASTD, "server", "e{1...10}", status=2,
+                                             MINIO_STORAGE_CLASS_STANDARD="EC:5"))
+        self.start(BALLASTD, "server", "d{1...6}", MINIO_STORAGE_CLASS_STANDARD="EC:3")
+        self.assertRegex(self.call("ballast", "protection"), r"default\S* +3 .*3\+3")
 
     def test_a_restart_with_the_same_options_undoes_no_revocation(self):
         (self.scratch / "store.yaml").write_text("users: [{name: app, secret: app-secret, policies: [readwrite]}]")

@@ -59,7 +59,7 @@ class LdapTest(AdminCase):
         self.admin("AttachLdapPolicies", "UNAVAILABLE", user=dn, attach=["writeonly"])
         self.admin("AttachLdapPolicies", user=dn, attach=["novels"])
         self.ballast("ldap", "detach", "novels", "readonly", "--user", dn.lower().replace(",ou", " , OU"))
-        self.ballast("ldap", "detach", "readonly", "--user", "known")
+        self.ballast("ldap", "detach", "readonly", "--user", "known", status=1)
         self.assertIn("readwrite", self.ballast("ldap", "policies", "--user", "known"))
         self.assertNotIn("Zola", self.ballast("ldap", "policies"))
         self.admin("RemoveNamedPolicy", name="novels")

@@ -39,11 +39,11 @@ class DefaultsTest(ImageCase):
         self.call("sh", "-c", "mkdir -p data/photos data/filled/x data/lost+found data/.cache; touch data/file")
         self.call("minio", "server", "data", status=-signal.SIGKILL, BALLAST_TEST_CRASH_AT="provisioning")
         with self.server("minio server data") as greeting:
-            self.assertEqual(self.buckets(), ["filled", "photos"])
-            self.assertIn("their files are not served: filled\n", greeting)
+            self.assertEqual(self.buckets(), ["photos"])
+            self.assertIn("their files would not be served: filled\n", greeting)
             self.root.delete_bucket(Bucket="photos")
         with self.server("docker-entrypoint.sh minio server data") as greeting:
-            self.assertEqual(self.buckets(), ["filled"])
+            self.assertEqual(self.buckets(), [])
             self.assertIn("use --buckets to create photos\n", greeting)
 
     def test_an_empty_directory_on_most_of_minios_disks_is_converted_to_a_bucket(self):

@@ -199,6 +199,18 @@ class ConfigTest(ConfigCase):
         self.run_ballastd(*command, "--skip-unconvertible")
         self.assertEqual(self.client().get_object(Bucket="files", Key="plain")["Body"].read(), b"content\n")
 
+    def test_a_conversion_ends_no_event_target_and_drops_no_queue_unasked(self):
+        self.unpack("closed")
+        command = self.server("closed")
+        self.assertIn("notify_nats", self.call(BALLASTD, *command, status=1, MINIO_NOTIFY_NATS_ADDRESS_a="127.0.0.1:1"))
+        waiting = self.scratch / "queue/minio-webhook-a/1.event"
+        waiting.parent.mkdir(parents=True)
+        waiting.touch()
+        queue = {"MINIO_NOTIFY_WEBHOOK_QUEUE_DIR_a": str(self.scratch / "queue")}
+        self.assertIn("undelivered", self.call(BALLASTD, *command, status=1, **queue))
+        waiting.unlink()
+        self.run_ballastd(*command, **queue)
+
     def test_a_conversion_that_is_given_up_keeps_the_settings(self):
         self.unpack("closed")
         command = self.server("closed", "--buckets", "files")

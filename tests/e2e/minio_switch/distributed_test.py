@@ -104,7 +104,7 @@ class DistributedTest(machines_case.MachinesCase):
         self.assert_serves({"plain": b"converted plaintext\n" * 1000, "small": bytes(700 << 10),
                             "large": bytes(4 << 20)}, ("alice", "alice-secret"))
         self.assertEqual(self.left(), [])
-        self.assertIn("erasure coding is set to 2+2", first.greeting())
+        self.wait_for("2+2", lambda: first.output("ballast", "protection"), lambda text: "2+2" in text)
 
     @needs("minio")
     def test_two_encrypted_pools_with_https_resume_after_kills(self):
@@ -159,6 +159,14 @@ class DistributedTest(machines_case.MachinesCase):
         first.wait_serving()
         self.client(first).put_object(Bucket="files", Key="new", Body=b"new")
         self.assert_serves({"new": b"new"})
+
+    def test_a_new_cluster_has_the_parity_of_minios_variable(self):
+        first, *_ = self.build("p", [2, 2, 2], "http://p{1...3}/run/minio/disk{1...2}")
+        self.launch(self.hosts, MINIO_DEFAULT_BUCKETS="files", MINIO_STORAGE_CLASS_STANDARD="EC:3")
+        for host in self.hosts:
+            host.wait_serving()
+        self.client(first).put_object(Bucket="files", Key="new", Body=b"new")
+        self.wait_for("3+3", lambda: first.output("ballast", "protection"), lambda text: "3+3" in text)
 
     @needs("minio")
     def test_a_check_and_a_preparation_beside_minio(self):

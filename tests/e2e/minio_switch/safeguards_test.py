@@ -195,6 +195,27 @@ class SkippedDataTest(SafeguardCase):
                   BALLAST_SOURCE_KEY=ROOT[0], BALLAST_SOURCE_SECRET=ROOT[1])
         self.wait_until(lambda: not self.warning(), "the import is noticed")
 
+    def remove_alice_after_the_conversion(self):
+        self.use("closed")
+        self.run_ballastd(*self.command, MINIO_API_ROOT_ACCESS="on")
+        self.assertEqual(self.working(ALICE), [ALICE])
+        self.call("ballast", "user", "remove", "alice")
+
+    def test_an_import_from_the_converted_disks_undoes_no_revocation(self):
+        self.remove_alice_after_the_conversion()
+        self.call("ballast", "import", "--from-disks", "closed", "--destination", self.url)
+        self.assertEqual(self.working(ALICE), [])
+
+    @needs("minio")
+    def test_an_import_from_the_converted_minio_undoes_no_revocation(self):
+        self.remove_alice_after_the_conversion()
+        source = f"127.0.0.1:{free_ports(1)[0]}"
+        self.launch(find("minio"), "server", "--address", source, "closed", MINIO_API_ROOT_ACCESS="on")
+        self.wait_until(lambda: "API:" in self.output.read_text(), "MinIO's greeting")
+        self.call("ballast", "import", f"http://{source}", "--destination", self.url,
+                  BALLAST_SOURCE_KEY=ROOT[0], BALLAST_SOURCE_SECRET=ROOT[1])
+        self.assertEqual(self.working(ALICE), [])
+
 
 class AutoEncryptionTest(SafeguardCase):
 

@@ -214,6 +214,7 @@ class RecordTest(StoreCase):
         self.call("ballast", "openid", "add", "added", "--client-id", "other", "--config-url", self.provider.config_url)
         record = self.record()
         self.restart(**self.variables)
+        self.assertIn("would bring this provider back", self.call("ballast", "openid", "remove", "default", status=1))
         self.assertEqual(self.record(), record)
         self.assertEqual(Credentials(self.url, key["id"], key["secret"]).status("PUT", "/bucket"), 200)
         self.restart()

@@ -156,7 +156,7 @@ class Faults:
         self.put("c")
         self.proxy.intercept = lambda exchange: paths.append(exchange.path)
         self.assert_copied()
-        self.assertEqual([path for path in paths if not path.startswith(f"/{self.bucket}")], [])
+        self.assertEqual([path for path in paths if path != "/" and not path.startswith(f"/{self.bucket}")], [])
 
     def test_a_restarted_source_waits_and_then_aborts_only_its_own_uploads(self):
         self.begin()

@@ -107,7 +107,7 @@ class AttributesTest(WholeStoreCase):
         def put(key, size=10):
             contents[key] = os.urandom(size)
             (source.directory / "file").write_bytes(contents[key])
-            source.run("put", source.directory / "file", key)
+            source.run("put", source.directory / "file", key, "--no-bucket")
 
         source.create_bucket("real", versioned=False)
         for key in ("films/film", "plain", "real/object"):
@@ -145,7 +145,7 @@ class AttributesTest(WholeStoreCase):
         source.s3.delete_bucket(Bucket="deleted")
         source.wait()
         for key in ("excluded/k", "deleted/k"):
-            source.run("put", os.path.abspath(__file__), key)
+            source.run("put", os.path.abspath(__file__), key, "--no-bucket")
         source.wait()
         self.assertEqual(copy.run("ls").split(), ["deleted/k"])
 
@@ -158,7 +158,7 @@ class AttributesTest(WholeStoreCase):
         source, copy, proxy = self.source, self.copy, FaultyProxy(self, self.copy.url)
         proxy.fault = disguise
         paths = [path for path in self.fill() if path.startswith("site/")]
-        source.run("put", os.path.abspath(__file__), "films/film")
+        source.run("put", os.path.abspath(__file__), "films/film", "--no-bucket")
         copy.s3.create_bucket(Bucket="site", ACL="public-read")
         self.connect(source, copy, url=proxy.url)
         source.wait("site")

@@ -42,7 +42,7 @@ class CopyTest(WholeStoreCase):
                 source.s3.put_object(Bucket=bucket, Key=key, Body=body)
         source.run("bucket", "undo", "plain", "0")
         for key in UNBUCKETED:
-            source.run("put", os.path.abspath(__file__), key)
+            source.run("put", os.path.abspath(__file__), key, "--no-bucket")
         source.run("replicate", "add", "--all", "copy")
         source.wait()
 

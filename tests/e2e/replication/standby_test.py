@@ -79,8 +79,7 @@ class StandbyTest(WholeStoreCase):
         own = self.admin(self.copy, "ExportIdentities")
         self.admin(source, "CreateKey", id="replication", secret=SECRET)
         self.admin(source, "CreateKey", id=self.copy.keys[0], secret=SECRET, read_only=True)
-        for name in ("theirs", "readonly"):
-            self.admin(source, "PutNamedPolicy", name=name, policy=EVERYTHING)
+        self.admin(source, "PutNamedPolicy", name="theirs", policy=EVERYTHING)
         self.add_user(source, "local", "readwrite")
         self.add_user(source, "holder", "theirs")
         self.source.wait()
@@ -88,7 +87,7 @@ class StandbyTest(WholeStoreCase):
         warnings = "\n".join(self.settings(source)["warnings"])
         self.assertIn("key 'local' is also the destination's own", warnings)
         left_out = set(re.findall(r"^\w+ '(.*?)' is left out", warnings, re.M))
-        self.assertEqual(left_out, {"replication", self.copy.keys[0], "theirs", "readonly", "local", "holder"})
+        self.assertEqual(left_out, {"replication", self.copy.keys[0], "theirs", "local", "holder"})
         self.assertIn("'holder' is left out", source.run("replicate", "status", status=None))
 
     def test_another_source_and_bad_requests_change_nothing(self):

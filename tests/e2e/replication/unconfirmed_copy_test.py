@@ -46,6 +46,24 @@ class UnconfirmedCopyTest(WholeStoreCase):
         receiver.wait(2)
         self.assertNotIn("COPY_LIMITED", str(home.query("status")["findings"]))
 
+    def test_a_snapshot_on_another_machine_is_a_copy(self):
+        home, away = self.new_ballast("home"), self.new_ballast("away")
+        home.create_bucket("files", versioned=False)
+        self.connect(home, away)
+        home.wait()
+        mark = home.directory / "disk/chunkserver/hardware"
+        if not mark.exists():
+            self.skipTest("needs a network adapter with a permanent address")
+        for addresses, is_copy in ((mark.read_text() + "02:00:00:00:00:01\n", False), ("02:00:00:00:00:01\n", True)):
+            home.kill()
+            mark.write_text(addresses)
+            home.start()
+            self.assertEqual("confirm-copy" in home.run("status"), is_copy)
+        home.run("confirm-copy")
+        home.kill()
+        home.start()
+        self.assertNotIn("confirm-copy", home.run("status"))
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2, warnings="ignore")

@@ -37,7 +37,7 @@ class CatchUpTest(ImportCase):
             text = os.urandom(size).hex()
             (self.scratch / "file").write_text(text)
             for key in ("loose", "nob/x"):
-                self.at_source("put", "file", key)
+                self.at_source("put", "file", key, "--no-bucket")
             report = self.run_import()
             self.assertEqual((report["versions_copied"], report["buckets"]), (2, 0))
             for key in ("loose", "nob/x"):
@@ -46,7 +46,7 @@ class CatchUpTest(ImportCase):
         self.call("ballast", "put", "file", "own")
         self.at_source("rm", "loose")
         self.new.create_bucket(Bucket="taken")
-        self.at_source("put", "file", "taken/x")
+        self.at_source("put", "file", "taken/x", "--no-bucket")
         report = self.run_import("--prune", status=1)
         self.assertEqual((report["pruned"], list(self.failures(report))), (1, ["taken/x"]))
         self.assertEqual(self.call("ballast", "get", "own", "-"), text)

@@ -146,6 +146,15 @@ class MinioImportTest(ImportCase):
         self.assertEqual([(read["ServerSideEncryption"], read["Body"].read() == b"".join(parts))
                           for read in found.values()], [("AES256", True)] * 2 + [("aws:kms", True)] * 2)
 
+    def test_an_import_that_may_not_search_for_hidden_keys_fails(self):
+        for key in ("a", "a/hidden"):
+            self.old.put_object(Bucket="data", Key=key)
+        self.mc("admin", "user", "add", "m", "reader", "reader-secret")
+        self.mc("admin", "policy", "attach", "m", "readwrite", "--user", "reader")
+        self.assertIn("admin:InspectData", self.call("ballast", "import", self.source_url, "data", status=1,
+                                                     BALLAST_SOURCE_KEY="reader",
+                                                     BALLAST_SOURCE_SECRET="reader-secret"))
+
     def test_copies_and_never_prunes_the_keys_that_the_listing_hides(self):
         old = self.old
         keys = ["a", "a-b/c", "a/1", "a/1/x", "a/d/[e", "b/é*", "b/é*/f"]

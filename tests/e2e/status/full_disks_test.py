@@ -58,7 +58,7 @@ class FullDisksTest(StatusCase):
         self.serve(self.mount("d1"))
         (self.scratch / "data").write_bytes(DATA * 17)
         self.assertEqual(self.query("put", "data", "first")["chunk_count"], 2)
-        self.assertIn("is full; free space or add disks", self.ballast("put", "data", "second", status=1))
+        self.assertIn("no space: the object needs", self.ballast("put", "data", "second", status=1))
         self.ballast("rm", "first")
         self.ballast("put", "data", "second")
 

@@ -50,7 +50,7 @@ class ReplicasTest(StatusCase):
         for number in range(260):  # more than one page
             (self.scratch / "many" / str(number)).write_bytes(DATA)
         (self.scratch / "many/small").write_bytes(b"inline")
-        self.ballast("put", "-r", "many", "a")
+        self.ballast("put", "-r", "many", "a", "--no-bucket")
         self.ballast("put", "many/0", "ab")
 
         self.assertEqual(self.query("replicas", "a/", "2"),

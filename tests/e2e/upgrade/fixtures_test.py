@@ -24,6 +24,7 @@ import level7_records
 import level8_records
 import level9_records
 import level12_records
+import level14_records
 import minio_records
 from cluster_case import FULL, full_only, poll_until
 from disk_case import garble
@@ -273,6 +274,10 @@ class FixturesTest(unittest.TestCase):
     def test_level13_held(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, minio_records.KMS))
         held_records.check(self, self.check("level13-held"))
+
+    def test_level14_origins(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, level14_records.SUPPLIED))
+        level14_records.check(self, self.check("level14-origins"))
 
     def restore_bundles(self, backup: str) -> None:
         store = self.new_store()

@@ -19,6 +19,7 @@ import level7_records
 import level8_records
 import level9_records
 import level12_records
+import level14_records
 import minio_records
 from cluster_case import poll_until
 from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, content_of,
@@ -338,13 +339,24 @@ def write_held(store: FixtureStore, writer: Writer) -> None:
     held_records.promote(store, after, namesakes=after, policy_strangers=after)
 
 
+def write_origins(store: FixtureStore, writer: Writer) -> None:
+    os.environ.update(level14_records.SUPPLIED)
+    start_ballastd(store, writer)
+    writer.s3_records()
+    level14_records.replace_supplied_secret(store)
+    level14_records.write(store, level14_records.NAMES[0])
+    snapshot_by_restore(store)
+    level14_records.write(store, level14_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
              "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules,
-             "bundles": write_bundles, "minio": write_minio, "switches": write_switches, "held": write_held}
+             "bundles": write_bundles, "minio": write_minio, "switches": write_switches, "held": write_held,
+             "origins": write_origins}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
@@ -355,6 +367,7 @@ def main():
         parser.error(f"the fixture {name} exists; delete it first to replace it")
     if arguments.kind in ("erasure", "labels", "index", "copies"):  # these depend on the sizes of their chunks
         os.environ["BALLASTD_COMPRESSION"] = "off"
+    os.environ["BALLAST_NO_BUCKET"] = "1"  # a variable, because earlier releases lack the flag
     # Always below /tmp, because ballastd records the paths of its disks.
     with fixture_addresses(), tempfile.TemporaryDirectory(prefix="ballast-fixture-", dir="/tmp") as folder:
         store = FixtureStore(folder, arguments.binaries)

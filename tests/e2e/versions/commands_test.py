@@ -6,6 +6,7 @@ import datetime
 import time
 import unittest
 
+from backdating import backdated
 from cluster_case import poll_until
 from endpoints_case import error_code
 from versions_case import CHUNKED, VersionsCase
@@ -72,6 +73,18 @@ class CommandsTest(VersionsCase):
         self.write(b"imported", "old")
         self.ballast(*rewind)
         self.assertEqual(list(self.state()), ["old"])
+
+    def test_a_rewind_hides_no_key_whose_earlier_version_may_have_expired(self):
+        self.versioning("Enabled")
+        self.write(b"content", "today")
+        now = datetime.datetime.fromisoformat(self.moment())
+        for key, days in (("oldest", 60), ("replaced", 35), ("new", 5)):
+            with backdated(self.s3, int(now.timestamp() - days * 86400) * 1000):
+                self.write(b"content", key)
+        self.s3.put_bucket_lifecycle_configuration(Bucket=self.bucket, LifecycleConfiguration={"Rules": [
+            {"Status": "Enabled", "Filter": {}, "NoncurrentVersionExpiration": {"NoncurrentDays": 30}}]})
+        self.assertIn("may have removed", self.ballast("rewind", self.bucket, "--to", "40d", status=1))
+        self.assertEqual(list(self.state()), ["oldest", "replaced"])
 
     def test_a_rewind_does_not_publish_what_the_bucket_blocks(self):
         self.versioning("Enabled")

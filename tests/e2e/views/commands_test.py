@@ -123,12 +123,12 @@ class CommandsTest(ViewsCase):
     def test_a_view_neither_hides_nor_exposes_keys_under_its_name(self):
         self.write(b"of the source")
         (self.store.scratch / "raw").write_text("raw")
-        self.ballast("put", "raw", "occupied/k")
+        self.ballast("put", "raw", "occupied/k", "--no-bucket")
         self.assertIn("has objects under this name",
                       self.ballast("view", "add", "occupied", "--of", self.bucket, "--at", "1h", status=1))
         listed = self.listed_view()
         for view in (self.view_of_now(), listed):
-            self.ballast("put", "raw", f"{view}/raw")
+            self.ballast("put", "raw", f"{view}/raw", "--no-bucket")
             self.assertEqual(self.keys(view), ["k"])
             self.assertRegex(refusal(self.s3.get_object, Bucket=view, Key="raw"), "^NoSuchKey")
             self.assertEqual(self.ballast("ls", f"{view}/"), f"{view}/raw\n")

@@ -4,12 +4,14 @@
 #include <pugixml.hpp>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/xml.h"
 #include "protos/admin_s3.pb.h"
@@ -173,6 +175,14 @@ absl::StatusOr<std::string> ChangePublicPolicy(BucketClient& bucket, const std::
   return policy;
 }
 
+// Or objects with a public ACL of their own would stay public.
+absl::Status IgnorePublicAcls(BucketClient& bucket) {
+  ASSIGN_OR_RETURN(const std::string stored, bucket.Read("publicAccessBlock"));
+  auto block = s3::LoadPublicAccessBlock(stored);
+  if (std::exchange(block.ignore_acls, true)) return absl::OkStatus();
+  return bucket.Write("publicAccessBlock", s3::PublicAccessBlockDocument(block));
+}
+
 absl::Status RunPublic(BucketClient& bucket, const SettingFlags& flags) {
   ASSIGN_OR_RETURN(std::string policy, bucket.Read("policy"));
   ASSIGN_OR_RETURN(std::string acl, bucket.Read("acl"));
@@ -181,15 +191,8 @@ absl::Status RunPublic(BucketClient& bucket, const SettingFlags& flags) {
     acl = apply::WithoutAnonymousGrants(acl);
     if (!acl.empty()) RETURN_IF_ERROR(bucket.Write("acl", acl));
   }
+  if (flags.mode == "off") RETURN_IF_ERROR(IgnorePublicAcls(bucket));
   const std::string block = bucket.Read("publicAccessBlock").value_or("");
-  pugi::xml_document xml;
-  if (flags.mode == "off" &&
-      !apply::LoadXml(xml, block).child("IgnorePublicAcls").text().as_bool()) {
-    client::Note(absl::StrCat(
-        "objects with a public ACL of their own stay public; to override such ACLs, set "
-        "IgnorePublicAcls with 'ballast bucket set ",
-        bucket.name(), " public-access-block FILE'"));
-  }
   return bucket.Print("public", SummarizePublic(bucket.name(), policy, acl, block));
 }
 

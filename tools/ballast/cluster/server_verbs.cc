@@ -185,7 +185,8 @@ void AddServerVerbs(Verbs& verbs) {
       .Bool("-v,--verbose", verbose.get(),
             "Show every finding, and the groups, servers, chunks and background work")
       .Bool("--check", &options.check,
-            "Exit with status 1 if redundancy is degraded or unknown, or notifications are at risk")
+            "Exit with status 1 if redundancy is degraded or unknown, or if data, keys or "
+            "notifications are at risk")
       .Environment("")
       .Footer(
           "Without --check, the exit status is 1 only if a group or the controllers have no "

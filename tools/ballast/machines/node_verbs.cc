@@ -120,10 +120,12 @@ absl::Status RunNodeRemove(Command& command, const std::string& what) {
   }
   return PrintEither(
       command, removal,
-      absl::StrCat(removal.name(), ": ", removal.state(),
-                   command.options.no_wait ? "; 'ballast machine list' shows when it is gone\n"
-                                           : " and locked out; erase its disks. If someone else "
-                                             "may read them, run 'ballast secure --rotate'\n"));
+      absl::StrCat(
+          removal.name(), ": ", removal.state(),
+          command.options.no_wait
+              ? "; 'ballast machine list' shows when it is gone\n"
+              : " and locked out; erase its disks. If it was not running, they still hold the "
+                "keys; if someone else may read them, run 'ballast secure --rotate'\n"));
 }
 
 void AddInvite(Verbs& verbs, const std::string& name) {

@@ -79,7 +79,7 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
     const std::string last = DaysOrWaitText(state.doomed_last_ms());
     absl::StrAppend(&text, "deleted   ", FormatBytes(state.doomed_bytes()), " become free in ",
                     first == last ? first : absl::StrCat(first, " to ", last),
-                    ", or when writes need them; 'ballast free' frees them now\n");
+                    "; 'ballast free' erases them now, and ends their undo\n");
   }
   std::vector<v1::DrainState> drains(state.drains().begin(), state.drains().end());
   if (!drains.empty()) {

@@ -190,7 +190,8 @@ FlagSet& AddDestinationFlags(FlagSet& set, DestinationFlags& flags, bool is_new)
       .Bytes("--check-bytes", &flags.check.bytes, "Data that the check reads in each interval")
       .Environment("")
       .Bool("--allow-plaintext", &flags.allow_plaintext,
-            "Send SSE-S3 objects and access keys over plain HTTP, and objects to a store that "
+            "Send encrypted objects and access keys over plain HTTP, and objects to another kind "
+            "of store that "
             "cannot encrypt")
       .Environment("");
 }

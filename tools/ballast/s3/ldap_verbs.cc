@@ -10,6 +10,7 @@
 #include "protos/admin_ldap.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/text_output.h"
+#include "tools/ballast/s3/detached.h"
 #include "tools/ballast/s3/identity_text.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
@@ -37,8 +38,7 @@ absl::Status RunLdapAttach(client::Command& command, const LdapFlags& flags, boo
       ->Add(flags.policies.begin(), flags.policies.end());
   request.set_skip_lookup(flags.skip_lookup);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::AttachLdapPoliciesResponse>(request));
-  if (!attach && response.detached().empty())
-    client::Note("nothing was detached; 'ballast ldap policies' lists the DNs");
+  RETURN_IF_ERROR(CheckDetached(request.detach(), response.detached()));
   return PrintEither(
       command, response,
       absl::StrCat("policies of ", response.dn(), ": ", NamesText(response.policies()), "\n"));

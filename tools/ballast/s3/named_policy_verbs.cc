@@ -12,6 +12,7 @@
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/text_output.h"
 #include "tools/ballast/policy_file.h"
+#include "tools/ballast/s3/detached.h"
 #include "tools/ballast/s3/identity_text.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
@@ -71,6 +72,7 @@ absl::Status RunPolicyAttach(client::Command& command, const NamedPolicyFlags& f
   (attach ? request.mutable_attach() : request.mutable_detach())
       ->Add(flags.names.begin(), flags.names.end());
   ASSIGN_OR_RETURN(const auto response, command.Call<api::AttachPoliciesResponse>(request));
+  RETURN_IF_ERROR(CheckDetached(request.detach(), response.detached()));
   return PrintEither(command, response,
                      absl::StrCat("policies of ", request.user(), request.group(), ": ",
                                   NamesText(response.policies()), "\n"));

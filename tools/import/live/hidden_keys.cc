@@ -173,11 +173,14 @@ class StoreWithHiddenKeys::Keys final : public KeyStream {
 
   void GiveUp(const std::string& bucket, absl::string_view why) {
     gave_up_ = true;
-    store_.report_.AddNote(
-        bucket, "hidden keys",
-        absl::StrCat("MinIO does not list a key such as a/b while a is an object, and such keys "
-                     "were not searched for (",
-                     why, ")", kHiddenKeysRemedy));
+    const std::string text = absl::StrCat(
+        "MinIO does not list a key such as a/b while a is an object, and such keys were not "
+        "searched for (",
+        why, ")", kHiddenKeysRemedy);
+    if (!store_.searches_) return store_.report_.AddNote(bucket, "hidden keys", text);
+    store_.report_.AddFailure(bucket, "hidden keys", "",
+                              text + ", and --no-hidden-keys goes without them",
+                              Report::Failure::kUnconvertible);
   }
 
   StoreWithHiddenKeys& store_;

@@ -34,6 +34,11 @@ class AdminMethods(AdminCalls):
         caller; required."""
         return self._call("ConfirmClock", "EFFECT_IDEMPOTENT", m.ConfirmClockRequest, m.ClockState, unix_ms=unix_ms)
 
+    def confirm_copy(self) -> m.ConfirmCopyResponse:
+        """Declares that this copy or restored store is the store, and that its original does not run. It then sends to
+        its destinations and event targets again."""
+        return self._call("ConfirmCopy", "EFFECT_IDEMPOTENT", m.ConfirmCopyRequest, m.ConfirmCopyResponse)
+
     def get_settings(self) -> m.Settings:
         """The cluster's settings."""
         return self._call("GetSettings", "EFFECT_READ", m.GetSettingsRequest, m.Settings)
@@ -131,16 +136,18 @@ class AdminMethods(AdminCalls):
     def put_integration(
             self, *, entry: str | None = None, values: Sequence[m.IntegrationValue | dict[str, Any]] | None = None,
             replace: bool | None = None, skip_test: bool | None = None, dry_run: bool | None = None,
-            create_only: bool | None = None, force: bool | None = None) -> m.PutIntegrationResponse:
+            create_only: bool | None = None, force: bool | None = None,
+            edited: m.Integration | dict[str, Any] | None = None) -> m.PutIntegrationResponse:
         """Adds or changes an integration. FAILED_PRECONDITION, without a change, if its connection test fails.
         `values`: An empty value restores the default, or clears a secret. Omitted keys stay. A new entry is enabled. If
         a key with `binds_secrets` changes, each secret that is set must be given again or cleared. `replace`: omitted
         keys, except for secrets, return to their defaults. `skip_test`: a call that changes nothing makes no test
         either. `create_only`: ALREADY_EXISTS if the entry exists. `force`: disables it although it is in use; see
-        RemoveIntegrationRequest."""
+        RemoveIntegrationRequest. `edited`: As it was read; without an entry: none. If its values have changed since,
+        the call fails with FAILED_PRECONDITION."""
         return self._call("PutIntegration", "EFFECT_IDEMPOTENT", m.PutIntegrationRequest, m.PutIntegrationResponse,
                           entry=entry, values=values, replace=replace, skip_test=skip_test, dry_run=dry_run,
-                          create_only=create_only, force=force)
+                          create_only=create_only, force=force, edited=edited)
 
     def test_integration(
             self, *, entry: str | None = None, values: Sequence[m.IntegrationValue | dict[str, Any]] | None = None,
@@ -435,11 +442,13 @@ class AdminMethods(AdminCalls):
                           expires_unix_ms=expires_unix_ms, expires=expires, read_only=read_only, buckets=buckets, id=id,
                           secret=secret, name=name, description=description, policy=policy)
 
-    def list_keys(self, *, user: str | None = None, omit_rights: bool | None = None) -> m.ListKeysResponse:
+    def list_keys(
+            self, *, user: str | None = None, omit_rights: bool | None = None,
+            with_creators: bool | None = None) -> m.ListKeysResponse:
         """The access keys with their rights, without secrets. `user`: only this user's; "ballast" is the store's own
         account. `omit_rights`: much faster with many keys or buckets."""
         return self._call("ListKeys", "EFFECT_READ", m.ListKeysRequest, m.ListKeysResponse, user=user,
-                          omit_rights=omit_rights)
+                          omit_rights=omit_rights, with_creators=with_creators)
 
     def get_key(self, *, id: str | None = None) -> m.AccessKey:
         """One access key, without its secret. NOT_FOUND."""
@@ -448,16 +457,22 @@ class AdminMethods(AdminCalls):
     def update_key(
             self, *, id: str | None = None, disabled: bool | None = None, secret: str | None = None,
             name: str | None = None, description: str | None = None, policy: bytes | str | None = None,
-            expires_unix_ms: int | None = None, expires: str | None = None) -> m.AccessKey:
-        """Changes or disables an access key. NOT_FOUND. `secret`: ends the key's sessions. `policy`: empty: none.
-        `expires_unix_ms`: 0: never. `expires`: as in CreateKeyRequest, or "never"."""
+            expires_unix_ms: int | None = None, expires: str | None = None, disable_created: bool | None = None,
+            edited: m.AccessKey | dict[str, Any] | None = None) -> m.AccessKey:
+        """Changes an access key, or disables it and those that it created. NOT_FOUND. FAILED_PRECONDITION if a caller
+        with a key would leave no administrator's key. `secret`: ends the key's sessions. `policy`: empty: none.
+        `expires_unix_ms`: 0: never. `expires`: as in CreateKeyRequest, or "never". `disable_created`: with `disabled`;
+        as in RemoveKeyRequest. `edited`: As it was read. If the key has changed since, the call fails with
+        FAILED_PRECONDITION."""
         return self._call("UpdateKey", "EFFECT_IDEMPOTENT", m.UpdateKeyRequest, m.AccessKey, id=id, disabled=disabled,
                           secret=secret, name=name, description=description, policy=policy,
-                          expires_unix_ms=expires_unix_ms, expires=expires)
+                          expires_unix_ms=expires_unix_ms, expires=expires, disable_created=disable_created,
+                          edited=edited)
 
     def remove_key(self, *, id: str | None = None, disable_created: bool | None = None) -> m.RemoveKeyResponse:
-        """Removes an access key. NOT_FOUND. `disable_created`: After a leak: also disables the keys that were created
-        with it, directly or not, except the caller's. The key itself may be gone already."""
+        """Removes an access key, and disables those that it created. Fails as UpdateKey does. `disable_created`: Also
+        disables the keys that were created with it, directly or not, except the caller's. The key itself may be gone
+        already. Default: true."""
         return self._call("RemoveKey", "EFFECT_CHANGE", m.RemoveKeyRequest, m.RemoveKeyResponse, id=id,
                           disable_created=disable_created)
 
@@ -479,19 +494,22 @@ class AdminMethods(AdminCalls):
     def update_user(
             self, *, name: str | None = None, disabled: bool | None = None, display_name: str | None = None,
             create_buckets: bool | None = None, manage_keys: bool | None = None, minio_rules: bool | None = None,
-            secret: str | None = None) -> m.User:
+            secret: str | None = None, edited: m.User | dict[str, Any] | None = None) -> m.User:
         """Changes or disables a user. NOT_FOUND; ALREADY_EXISTS if the id of the primary key is taken. `secret`: of the
-        primary key, which is created if missing."""
+        primary key, which is created if missing. `edited`: As it was read. If its settings, policies, groups or limits
+        have changed since, the call fails with FAILED_PRECONDITION."""
         return self._call("UpdateUser", "EFFECT_IDEMPOTENT", m.UpdateUserRequest, m.User, name=name, disabled=disabled,
                           display_name=display_name, create_buckets=create_buckets, manage_keys=manage_keys,
-                          minio_rules=minio_rules, secret=secret)
+                          minio_rules=minio_rules, secret=secret, edited=edited)
 
     def set_user_limits(
-            self, *, name: str | None = None, limits: m.RateLimits | dict[str, Any] | None = None) -> m.User:
+            self, *, name: str | None = None, limits: m.RateLimits | dict[str, Any] | None = None,
+            edited: m.User | dict[str, Any] | None = None) -> m.User:
         """Limits the requests and bandwidth of all keys and sessions of a user, at each S3 endpoint. NOT_FOUND.
-        `limits`: at least one of its fields is required."""
+        `limits`: at least one of its fields is required. `edited`: As it was read. If its limits have changed since,
+        the call fails with FAILED_PRECONDITION."""
         return self._call("SetUserLimits", "EFFECT_IDEMPOTENT", m.SetUserLimitsRequest, m.User, name=name,
-                          limits=limits)
+                          limits=limits, edited=edited)
 
     def list_users(self, *, omit_rights: bool | None = None) -> m.ListUsersResponse:
         """The users with their buckets and rights. `omit_rights`: much faster with many users or buckets."""
@@ -501,32 +519,42 @@ class AdminMethods(AdminCalls):
         """Removes a user with all keys and sessions. FAILED_PRECONDITION while the user owns buckets."""
         return self._call("RemoveUser", "EFFECT_CHANGE", m.RemoveUserRequest, m.RemoveUserResponse, name=name)
 
-    def assign_bucket(self, *, user: str | None = None, bucket: str | None = None) -> m.AssignBucketResponse:
-        """Makes a user the owner of a bucket. `user`: "ballast" is the store's own account."""
+    def assign_bucket(
+            self, *, user: str | None = None, bucket: str | None = None,
+            edited: str | None = None) -> m.AssignBucketResponse:
+        """Makes a user the owner of a bucket. `user`: "ballast" is the store's own account. `edited`: The owner, as in
+        `user`. If the bucket has another now, the call fails with FAILED_PRECONDITION."""
         return self._call("AssignBucket", "EFFECT_IDEMPOTENT", m.AssignBucketRequest, m.AssignBucketResponse, user=user,
-                          bucket=bucket)
+                          bucket=bucket, edited=edited)
 
     def get_policy(self, *, user: str | None = None, bucket: str | None = None) -> m.GetPolicyResponse:
         """The policy of a user or bucket. NOT_FOUND if it has none."""
         return self._call("GetPolicy", "EFFECT_READ", m.GetPolicyRequest, m.GetPolicyResponse, user=user, bucket=bucket)
 
     def set_policy(
-            self, *, user: str | None = None, bucket: str | None = None,
-            policy: bytes | str | None = None) -> m.ChangedPolicy:
-        """Validates and stores a policy. `policy`: JSON."""
+            self, *, user: str | None = None, bucket: str | None = None, policy: bytes | str | None = None,
+            edited: bytes | str | None = None) -> m.ChangedPolicy:
+        """Validates and stores a policy. `policy`: JSON. `edited`: The policy as it was read; empty: none. If it has
+        changed since, the call fails with FAILED_PRECONDITION."""
         return self._call("SetPolicy", "EFFECT_IDEMPOTENT", m.SetPolicyRequest, m.ChangedPolicy, user=user,
-                          bucket=bucket, policy=policy)
+                          bucket=bucket, policy=policy, edited=edited)
 
-    def remove_policy(self, *, user: str | None = None, bucket: str | None = None) -> m.ChangedPolicy:
-        """Removes a policy."""
+    def remove_policy(
+            self, *, user: str | None = None, bucket: str | None = None,
+            edited: bytes | str | None = None) -> m.ChangedPolicy:
+        """Removes a policy. `edited`: The policy as it was read; empty: none. If it has changed since, the call fails
+        with FAILED_PRECONDITION."""
         return self._call("RemovePolicy", "EFFECT_IDEMPOTENT", m.RemovePolicyRequest, m.ChangedPolicy, user=user,
-                          bucket=bucket)
+                          bucket=bucket, edited=edited)
 
-    def put_named_policy(self, *, name: str | None = None, policy: bytes | str | None = None) -> m.NamedPolicy:
-        """Creates or replaces a named policy. `name`: 1 to 128 printable ASCII characters without spaces and commas.
-        `policy`: JSON."""
+    def put_named_policy(
+            self, *, name: str | None = None, policy: bytes | str | None = None,
+            edited: bytes | str | None = None) -> m.NamedPolicy:
+        """Creates or replaces a named policy. FAILED_PRECONDITION for a built-in one. `name`: 1 to 128 printable ASCII
+        characters without spaces and commas. `policy`: JSON. `edited`: The policy as it was read; empty: none. If it
+        has changed since, the call fails with FAILED_PRECONDITION."""
         return self._call("PutNamedPolicy", "EFFECT_IDEMPOTENT", m.PutNamedPolicyRequest, m.NamedPolicy, name=name,
-                          policy=policy)
+                          policy=policy, edited=edited)
 
     def get_named_policy(self, *, name: str | None = None, with_holders: bool | None = None) -> m.NamedPolicy:
         """One named policy. NOT_FOUND."""
@@ -545,19 +573,26 @@ class AdminMethods(AdminCalls):
 
     def attach_policies(
             self, *, user: str | None = None, group: str | None = None, attach: Sequence[str] | None = None,
-            detach: Sequence[str] | None = None, detach_others: bool | None = None) -> m.AttachPoliciesResponse:
+            detach: Sequence[str] | None = None, detach_others: bool | None = None,
+            edited: m.Identities.Names | dict[str, Any] | None = None) -> m.AttachPoliciesResponse:
         """Attaches and detaches the named policies of a user or group. NOT_FOUND. `attach`: each must exist.
-        `detach_others`: afterwards exactly `attach` is attached."""
+        `detach_others`: afterwards exactly `attach` is attached. `edited`: The attached policies as they were read. If
+        they have changed since, the call fails with FAILED_PRECONDITION."""
         return self._call("AttachPolicies", "EFFECT_IDEMPOTENT", m.AttachPoliciesRequest, m.AttachPoliciesResponse,
-                          user=user, group=group, attach=attach, detach=detach, detach_others=detach_others)
+                          user=user, group=group, attach=attach, detach=detach, detach_others=detach_others,
+                          edited=edited)
 
     def put_user_group(
             self, *, name: str | None = None, create: bool | None = None, add_members: Sequence[str] | None = None,
-            remove_members: Sequence[str] | None = None, disabled: bool | None = None) -> m.PutUserGroupResponse:
+            remove_members: Sequence[str] | None = None, disabled: bool | None = None,
+            edited: m.UserGroup | dict[str, Any] | None = None) -> m.PutUserGroupResponse:
         """Creates a group of users, changes its members or disables it. NOT_FOUND for the group or a member. `name`: 1
-        to 128 bytes in one line, without commas. `create`: if it does not exist. `disabled`: absent: unchanged."""
+        to 128 bytes in one line, without commas. `create`: if it does not exist. `disabled`: absent: unchanged.
+        `edited`: As it was read; without a name: none. If its state or policies have changed since, the call fails with
+        FAILED_PRECONDITION."""
         return self._call("PutUserGroup", "EFFECT_IDEMPOTENT", m.PutUserGroupRequest, m.PutUserGroupResponse, name=name,
-                          create=create, add_members=add_members, remove_members=remove_members, disabled=disabled)
+                          create=create, add_members=add_members, remove_members=remove_members, disabled=disabled,
+                          edited=edited)
 
     def get_user_group(self, *, name: str | None = None) -> m.UserGroup:
         """One group of users. NOT_FOUND."""
@@ -587,6 +622,15 @@ class AdminMethods(AdminCalls):
         return self._call("ImportIdentities", "EFFECT_IDEMPOTENT", m.ImportIdentitiesRequest,
                           m.ImportIdentitiesResponse, identities=identities, dry_run=dry_run,
                           skip_problems=skip_problems)
+
+    def record_origin(
+            self, *, source: str | None = None,
+            entries: Sequence[m.OriginEntry | dict[str, Any]] | None = None) -> m.RecordOriginResponse:
+        """Records what an import or a provisioning file has supplied, so that a later one can tell its source's changes
+        from those made in this store. Returns all records of an import's source. `source`: of an import, such as its
+        URL; empty: a provisioning file. `entries`: each replaces the one of its name."""
+        return self._call("RecordOrigin", "EFFECT_IDEMPOTENT", m.RecordOriginRequest, m.RecordOriginResponse,
+                          source=source, entries=entries)
 
     def receive_settings(
             self, *, source: str | None = None, after: m.StandbyEntry | dict[str, Any] | None = None,
@@ -697,15 +741,17 @@ class AdminMethods(AdminCalls):
     def attach_ldap_policies(
             self, *, user: str | None = None, group: str | None = None, attach: Sequence[str] | None = None,
             detach: Sequence[str] | None = None, detach_others: bool | None = None, skip_lookup: bool | None = None,
-            dry_run: bool | None = None) -> m.AttachLdapPoliciesResponse:
+            dry_run: bool | None = None,
+            edited: m.Identities.Names | dict[str, Any] | None = None) -> m.AttachLdapPoliciesResponse:
         """Attaches and detaches the named policies of a directory user or group. NOT_FOUND for a policy, or for a DN
         that gains one; UNAVAILABLE if the directory is needed and cannot be reached. `user`: a DN or a login name.
         `group`: a DN. `attach`: each must exist. `detach_others`: afterwards exactly `attach` is attached.
         `skip_lookup`: accepts a DN without asking the directory. `dry_run`: changes nothing; the policies need not
-        exist."""
+        exist. `edited`: The attached policies as they were read. If they have changed since, the call fails with
+        FAILED_PRECONDITION."""
         return self._call("AttachLdapPolicies", "EFFECT_IDEMPOTENT", m.AttachLdapPoliciesRequest,
                           m.AttachLdapPoliciesResponse, user=user, group=group, attach=attach, detach=detach,
-                          detach_others=detach_others, skip_lookup=skip_lookup, dry_run=dry_run)
+                          detach_others=detach_others, skip_lookup=skip_lookup, dry_run=dry_run, edited=edited)
 
     def list_ldap_policies(
             self, *, users: Sequence[str] | None = None, groups: Sequence[str] | None = None,
@@ -764,8 +810,8 @@ class AdminMethods(AdminCalls):
             self, *, bucket: str | None = None, setting: str | None = None, document: str | None = None,
             remove: bool | None = None) -> m.BucketSetting:
         """Replaces or removes the S3 document of a bucket's setting, with the checks of S3. Users send the S3 request
-        instead. A policy that replaces one for anonymous requests only keeps that scope; SetPolicy ends it. `setting`:
-        as in BucketSetting. `document`: replaces the stored one."""
+        instead. A policy that replaces one for anonymous requests only keeps that scope, unless it adds a statement
+        that names a user. SetPolicy ends it. `setting`: as in BucketSetting. `document`: replaces the stored one."""
         return self._call("SetBucketSetting", "EFFECT_IDEMPOTENT", m.SetBucketSettingRequest, m.BucketSetting,
                           bucket=bucket, setting=setting, document=document, remove=remove)
 
@@ -778,31 +824,39 @@ class AdminMethods(AdminCalls):
         return self._call("GetBucket", "EFFECT_READ", m.GetBucketRequest, m.Bucket, bucket=bucket)
 
     def set_quota(
-            self, *, bucket: str | None = None, quota_bytes: int | None = None, quota: str | None = None) -> m.Bucket:
+            self, *, bucket: str | None = None, quota_bytes: int | None = None, quota: str | None = None,
+            edited: m.Bucket | dict[str, Any] | None = None) -> m.Bucket:
         """Sets the most that S3 clients may store in a bucket. `quota_bytes`: 0: none. `quota`: such as "500GiB", or
-        "none"."""
+        "none". `edited`: As it was read. If its quota has changed since, the call fails with FAILED_PRECONDITION."""
         return self._call("SetQuota", "EFFECT_IDEMPOTENT", m.SetQuotaRequest, m.Bucket, bucket=bucket,
-                          quota_bytes=quota_bytes, quota=quota)
+                          quota_bytes=quota_bytes, quota=quota, edited=edited)
 
     def set_bucket_limits(
-            self, *, bucket: str | None = None, limits: m.RateLimits | dict[str, Any] | None = None) -> m.Bucket:
+            self, *, bucket: str | None = None, limits: m.RateLimits | dict[str, Any] | None = None,
+            edited: m.Bucket | dict[str, Any] | None = None) -> m.Bucket:
         """Limits the requests and bandwidth of a bucket and its views, at each S3 endpoint. NOT_FOUND. `limits`: at
-        least one of its fields is required."""
+        least one of its fields is required. `edited`: As it was read. If its limits have changed since, the call fails
+        with FAILED_PRECONDITION."""
         return self._call("SetBucketLimits", "EFFECT_IDEMPOTENT", m.SetBucketLimitsRequest, m.Bucket, bucket=bucket,
-                          limits=limits)
+                          limits=limits, edited=edited)
 
-    def set_bucket_compression(self, *, bucket: str | None = None, compression: str | None = None) -> m.Bucket:
+    def set_bucket_compression(
+            self, *, bucket: str | None = None, compression: str | None = None,
+            edited: m.Bucket | dict[str, Any] | None = None) -> m.Bucket:
         """Sets whether a bucket's new objects are compressed. Requires feature level 13. NOT_FOUND. `compression`:
-        "on", "off", or "default" to follow the store."""
+        "on", "off", or "default" to follow the store. `edited`: As it was read. If its compression has changed since,
+        the call fails with FAILED_PRECONDITION."""
         return self._call("SetBucketCompression", "EFFECT_IDEMPOTENT", m.SetBucketCompressionRequest, m.Bucket,
-                          bucket=bucket, compression=compression)
+                          bucket=bucket, compression=compression, edited=edited)
 
     def set_undo_window(
-            self, *, bucket: str | None = None, window_ms: int | None = None, window: str | None = None) -> m.UndoState:
+            self, *, bucket: str | None = None, window_ms: int | None = None, window: str | None = None,
+            edited: m.UndoState | dict[str, Any] | None = None) -> m.UndoState:
         """Sets how long a bucket's deleted and replaced objects can be restored. It also applies to those that are
-        kept. `window_ms`: up to 366 days. `window`: such as "12h" or "7d", "0", or "default"."""
+        kept. `window_ms`: up to 366 days. `window`: such as "12h" or "7d", "0", or "default". `edited`: As it was read.
+        If the window has changed since, the call fails with FAILED_PRECONDITION."""
         return self._call("SetUndoWindow", "EFFECT_IDEMPOTENT", m.SetUndoWindowRequest, m.UndoState, bucket=bucket,
-                          window_ms=window_ms, window=window)
+                          window_ms=window_ms, window=window, edited=edited)
 
     def list_deleted_objects(
             self, *, target: bytes | str | None = None, exact: bool | None = None, since_unix_ms: int | None = None,
@@ -910,11 +964,12 @@ class AdminMethods(AdminCalls):
 
     def set_destination(
             self, *, name: str | None = None, settings: m.DestinationSettings | dict[str, Any] | None = None,
-            probe: bool | None = None) -> m.DestinationResponse:
+            probe: bool | None = None, edited: m.Destination | dict[str, Any] | None = None) -> m.DestinationResponse:
         """Changes a destination. A new URL is tested with the buckets that are bound to it. `probe`: tests again what
-        it lacks."""
+        it lacks. `edited`: As it was read. If its settings have changed since, the call fails with
+        FAILED_PRECONDITION."""
         return self._call("SetDestination", "EFFECT_IDEMPOTENT", m.SetDestinationRequest, m.DestinationResponse,
-                          name=name, settings=settings, probe=probe)
+                          name=name, settings=settings, probe=probe, edited=edited)
 
     def list_destinations(self) -> m.ListDestinationsResponse:
         """The destinations and their buckets, without secrets."""
@@ -1009,9 +1064,9 @@ class AdminMethods(AdminCalls):
             to_vault: bool | None = None, from_vault: bool | None = None) -> m.KeyRing:
         """Adds a key for new objects and wraps the ring again. Objects are not rewritten. `key_file`: Its first key
         wraps the ring from now on. It must also hold the present master key, unless that is the sealing key. Absent:
-        the sealing key. A ring leaves Vault only by one of the flags below. `to_sealing_key`: wrap the ring with the
-        sealing key in any case. `to_vault`: wrap the ring and all named keys with Vault; `key_file` only opens them.
-        `from_vault`: `key_file` wraps all that Vault wraps now."""
+        the present master key. A ring leaves Vault only by one of the flags below. `to_sealing_key`: replaces an
+        earlier sealing key with the present one. `to_vault`: wrap the ring and all named keys with Vault; `key_file`
+        only opens them. `from_vault`: `key_file` wraps all that Vault wraps now."""
         return self._call("RotateEncryption", "EFFECT_CHANGE", m.RotateEncryptionRequest, m.KeyRing, key_file=key_file,
                           to_sealing_key=to_sealing_key, to_vault=to_vault, from_vault=from_vault)
 

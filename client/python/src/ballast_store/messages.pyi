@@ -248,6 +248,8 @@ class Finding(_Message):
         CODE_DIRECTORY_UNAVAILABLE: int
         CODE_SEALING_KEY_UNWRAPPED: int
         CODE_EXPIRY_DELAYED: int
+        CODE_MASTER_KEY_ON_DISKS: int
+        CODE_MASTER_KEY_MISSING: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -337,6 +339,8 @@ class Finding(_Message):
     CODE_DIRECTORY_UNAVAILABLE: int
     CODE_SEALING_KEY_UNWRAPPED: int
     CODE_EXPIRY_DELAYED: int
+    CODE_MASTER_KEY_ON_DISKS: int
+    CODE_MASTER_KEY_MISSING: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
@@ -665,6 +669,8 @@ class Reason(_Enum):
     REASON_EVENT_QUEUE_FULL: int
     REASON_WRITES_PAUSED: int
     REASON_STORE_MOVED: int
+    REASON_ENCRYPTION_REQUIRED: int
+    REASON_OBJECT_ENCRYPTED: int
     REASON_TOO_FEW_SERVERS: int
     REASON_NO_SPACE: int
     REASON_METADATA_FULL: int
@@ -940,7 +946,9 @@ class AccessKey(_Message):
     name: str
     description: str
     policy: builtins.bytes
-    def __init__(self, *, id: str | None = ..., read_only: bool | None = ..., buckets: Sequence[str] | None = ..., created_unix_ms: int | None = ..., user: str | None = ..., expires_unix_ms: int | None = ..., secret: str | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ..., disabled: bool | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
+    creators: Identities.Names
+    created: RemoveKeyResponse.Created
+    def __init__(self, *, id: str | None = ..., read_only: bool | None = ..., buckets: Sequence[str] | None = ..., created_unix_ms: int | None = ..., user: str | None = ..., expires_unix_ms: int | None = ..., secret: str | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ..., disabled: bool | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ..., creators: Identities.Names | dict[str, Any] | None = ..., created: RemoveKeyResponse.Created | dict[str, Any] | None = ...) -> None: ...
 
 class AddDestinationRequest(_Message):
     name: str
@@ -1002,7 +1010,8 @@ class AddWebhookResponse(_Message):
 class AssignBucketRequest(_Message):
     user: str
     bucket: str
-    def __init__(self, *, user: str | None = ..., bucket: str | None = ...) -> None: ...
+    edited: str
+    def __init__(self, *, user: str | None = ..., bucket: str | None = ..., edited: str | None = ...) -> None: ...
 
 class AssignBucketResponse(_Message):
     bucket: str
@@ -1018,7 +1027,8 @@ class AttachLdapPoliciesRequest(_Message):
     detach_others: bool
     skip_lookup: bool
     dry_run: bool
-    def __init__(self, *, user: str | None = ..., group: str | None = ..., attach: Sequence[str] | None = ..., detach: Sequence[str] | None = ..., detach_others: bool | None = ..., skip_lookup: bool | None = ..., dry_run: bool | None = ...) -> None: ...
+    edited: Identities.Names
+    def __init__(self, *, user: str | None = ..., group: str | None = ..., attach: Sequence[str] | None = ..., detach: Sequence[str] | None = ..., detach_others: bool | None = ..., skip_lookup: bool | None = ..., dry_run: bool | None = ..., edited: Identities.Names | dict[str, Any] | None = ...) -> None: ...
 
 class AttachLdapPoliciesResponse(_Message):
     dn: str
@@ -1033,7 +1043,8 @@ class AttachPoliciesRequest(_Message):
     attach: Sequence[str]
     detach: Sequence[str]
     detach_others: bool
-    def __init__(self, *, user: str | None = ..., group: str | None = ..., attach: Sequence[str] | None = ..., detach: Sequence[str] | None = ..., detach_others: bool | None = ...) -> None: ...
+    edited: Identities.Names
+    def __init__(self, *, user: str | None = ..., group: str | None = ..., attach: Sequence[str] | None = ..., detach: Sequence[str] | None = ..., detach_others: bool | None = ..., edited: Identities.Names | dict[str, Any] | None = ...) -> None: ...
 
 class AttachPoliciesResponse(_Message):
     policies: Sequence[str]
@@ -1168,6 +1179,13 @@ class ClockState(_Message):
 class ConfirmClockRequest(_Message):
     unix_ms: int
     def __init__(self, *, unix_ms: int | None = ...) -> None: ...
+
+class ConfirmCopyRequest(_Message):
+    def __init__(self) -> None: ...
+
+class ConfirmCopyResponse(_Message):
+    was_unconfirmed: bool
+    def __init__(self, *, was_unconfirmed: bool | None = ...) -> None: ...
 
 class Controller(_Message):
     address: str
@@ -1852,7 +1870,8 @@ class ListIntegrationsResponse(_Message):
 class ListKeysRequest(_Message):
     user: str
     omit_rights: bool
-    def __init__(self, *, user: str | None = ..., omit_rights: bool | None = ...) -> None: ...
+    with_creators: bool
+    def __init__(self, *, user: str | None = ..., omit_rights: bool | None = ..., with_creators: bool | None = ...) -> None: ...
 
 class ListKeysResponse(_Message):
     keys: Sequence[AccessKey]
@@ -2110,6 +2129,11 @@ class OpenIdProvider(_Message):
     service_accounts: Sequence[str]
     def __init__(self, *, name: str | None = ..., role_arn: str | None = ..., config_url: str | None = ..., issuer: str | None = ..., client_id: str | None = ..., scopes: Sequence[str] | None = ..., redirect_uri: str | None = ..., display_name: str | None = ..., policy_claim: str | None = ..., role_policies: Sequence[str] | None = ..., groups_claim: str | None = ..., conditions: Sequence[OpenIdCondition | dict[str, Any]] | None = ..., any_subject: bool | None = ..., claim_userinfo: bool | None = ..., from_variables: bool | None = ..., warnings: Sequence[str] | None = ..., service_accounts: Sequence[str] | None = ...) -> None: ...
 
+class OriginEntry(_Message):
+    name: str
+    digests: str
+    def __init__(self, *, name: str | None = ..., digests: str | None = ...) -> None: ...
+
 class PlanRebalanceRequest(_Message):
     moves: int
     def __init__(self, *, moves: int | None = ...) -> None: ...
@@ -2168,7 +2192,8 @@ class PutIntegrationRequest(_Message):
     dry_run: bool
     create_only: bool
     force: bool
-    def __init__(self, *, entry: str | None = ..., values: Sequence[IntegrationValue | dict[str, Any]] | None = ..., replace: bool | None = ..., skip_test: bool | None = ..., dry_run: bool | None = ..., create_only: bool | None = ..., force: bool | None = ...) -> None: ...
+    edited: Integration
+    def __init__(self, *, entry: str | None = ..., values: Sequence[IntegrationValue | dict[str, Any]] | None = ..., replace: bool | None = ..., skip_test: bool | None = ..., dry_run: bool | None = ..., create_only: bool | None = ..., force: bool | None = ..., edited: Integration | dict[str, Any] | None = ...) -> None: ...
 
 class PutIntegrationResponse(_Message):
     integration: Integration
@@ -2181,7 +2206,8 @@ class PutIntegrationResponse(_Message):
 class PutNamedPolicyRequest(_Message):
     name: str
     policy: builtins.bytes
-    def __init__(self, *, name: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
+    edited: builtins.bytes
+    def __init__(self, *, name: str | None = ..., policy: builtins.bytes | None = ..., edited: builtins.bytes | None = ...) -> None: ...
 
 class PutOpenIdProviderRequest(_Message):
     name: str
@@ -2209,7 +2235,8 @@ class PutUserGroupRequest(_Message):
     add_members: Sequence[str]
     remove_members: Sequence[str]
     disabled: bool
-    def __init__(self, *, name: str | None = ..., create: bool | None = ..., add_members: Sequence[str] | None = ..., remove_members: Sequence[str] | None = ..., disabled: bool | None = ...) -> None: ...
+    edited: UserGroup
+    def __init__(self, *, name: str | None = ..., create: bool | None = ..., add_members: Sequence[str] | None = ..., remove_members: Sequence[str] | None = ..., disabled: bool | None = ..., edited: UserGroup | dict[str, Any] | None = ...) -> None: ...
 
 class PutUserGroupResponse(_Message):
     def __init__(self) -> None: ...
@@ -2258,6 +2285,15 @@ class ReclaimSpaceRequest(_Message):
     retained: str
     bucket: str
     def __init__(self, *, retained: str | None = ..., bucket: str | None = ...) -> None: ...
+
+class RecordOriginRequest(_Message):
+    source: str
+    entries: Sequence[OriginEntry]
+    def __init__(self, *, source: str | None = ..., entries: Sequence[OriginEntry | dict[str, Any]] | None = ...) -> None: ...
+
+class RecordOriginResponse(_Message):
+    entries: Sequence[OriginEntry]
+    def __init__(self, *, entries: Sequence[OriginEntry | dict[str, Any]] | None = ...) -> None: ...
 
 class Redundancy(_Message):
     summary: str
@@ -2345,7 +2381,8 @@ class RemoveOpenIdProviderResponse(_Message):
 class RemovePolicyRequest(_Message):
     user: str
     bucket: str
-    def __init__(self, *, user: str | None = ..., bucket: str | None = ...) -> None: ...
+    edited: builtins.bytes
+    def __init__(self, *, user: str | None = ..., bucket: str | None = ..., edited: builtins.bytes | None = ...) -> None: ...
 
 class RemovePoolServersRequest(_Message):
     pool: str
@@ -2632,12 +2669,14 @@ class Server(_Message):
 class SetBucketCompressionRequest(_Message):
     bucket: str
     compression: str
-    def __init__(self, *, bucket: str | None = ..., compression: str | None = ...) -> None: ...
+    edited: Bucket
+    def __init__(self, *, bucket: str | None = ..., compression: str | None = ..., edited: Bucket | dict[str, Any] | None = ...) -> None: ...
 
 class SetBucketLimitsRequest(_Message):
     bucket: str
     limits: RateLimits
-    def __init__(self, *, bucket: str | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
+    edited: Bucket
+    def __init__(self, *, bucket: str | None = ..., limits: RateLimits | dict[str, Any] | None = ..., edited: Bucket | dict[str, Any] | None = ...) -> None: ...
 
 class SetBucketSettingRequest(_Message):
     bucket: str
@@ -2650,7 +2689,8 @@ class SetDestinationRequest(_Message):
     name: str
     settings: DestinationSettings
     probe: bool
-    def __init__(self, *, name: str | None = ..., settings: DestinationSettings | dict[str, Any] | None = ..., probe: bool | None = ...) -> None: ...
+    edited: Destination
+    def __init__(self, *, name: str | None = ..., settings: DestinationSettings | dict[str, Any] | None = ..., probe: bool | None = ..., edited: Destination | dict[str, Any] | None = ...) -> None: ...
 
 class SetGroupWeightRequest(_Message):
     group: int
@@ -2661,7 +2701,8 @@ class SetPolicyRequest(_Message):
     user: str
     bucket: str
     policy: builtins.bytes
-    def __init__(self, *, user: str | None = ..., bucket: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
+    edited: builtins.bytes
+    def __init__(self, *, user: str | None = ..., bucket: str | None = ..., policy: builtins.bytes | None = ..., edited: builtins.bytes | None = ...) -> None: ...
 
 class SetProtectionRequest(_Message):
     bucket: str
@@ -2674,7 +2715,8 @@ class SetQuotaRequest(_Message):
     bucket: str
     quota_bytes: int
     quota: str
-    def __init__(self, *, bucket: str | None = ..., quota_bytes: int | None = ..., quota: str | None = ...) -> None: ...
+    edited: Bucket
+    def __init__(self, *, bucket: str | None = ..., quota_bytes: int | None = ..., quota: str | None = ..., edited: Bucket | dict[str, Any] | None = ...) -> None: ...
 
 class SetReplicasRequest(_Message):
     key: builtins.bytes
@@ -2692,12 +2734,14 @@ class SetUndoWindowRequest(_Message):
     bucket: str
     window_ms: int
     window: str
-    def __init__(self, *, bucket: str | None = ..., window_ms: int | None = ..., window: str | None = ...) -> None: ...
+    edited: UndoState
+    def __init__(self, *, bucket: str | None = ..., window_ms: int | None = ..., window: str | None = ..., edited: UndoState | dict[str, Any] | None = ...) -> None: ...
 
 class SetUserLimitsRequest(_Message):
     name: str
     limits: RateLimits
-    def __init__(self, *, name: str | None = ..., limits: RateLimits | dict[str, Any] | None = ...) -> None: ...
+    edited: User
+    def __init__(self, *, name: str | None = ..., limits: RateLimits | dict[str, Any] | None = ..., edited: User | dict[str, Any] | None = ...) -> None: ...
 
 class SettingsProgress(_Message):
     destination: str
@@ -2980,7 +3024,9 @@ class UpdateKeyRequest(_Message):
     policy: builtins.bytes
     expires_unix_ms: int
     expires: str
-    def __init__(self, *, id: str | None = ..., disabled: bool | None = ..., secret: str | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ..., expires_unix_ms: int | None = ..., expires: str | None = ...) -> None: ...
+    disable_created: bool
+    edited: AccessKey
+    def __init__(self, *, id: str | None = ..., disabled: bool | None = ..., secret: str | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ..., expires_unix_ms: int | None = ..., expires: str | None = ..., disable_created: bool | None = ..., edited: AccessKey | dict[str, Any] | None = ...) -> None: ...
 
 class UpdateUserRequest(_Message):
     name: str
@@ -2990,7 +3036,8 @@ class UpdateUserRequest(_Message):
     manage_keys: bool
     minio_rules: bool
     secret: str
-    def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., display_name: str | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., minio_rules: bool | None = ..., secret: str | None = ...) -> None: ...
+    edited: User
+    def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., display_name: str | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., minio_rules: bool | None = ..., secret: str | None = ..., edited: User | dict[str, Any] | None = ...) -> None: ...
 
 class User(_Message):
     name: str

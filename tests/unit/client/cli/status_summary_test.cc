@@ -129,7 +129,7 @@ TEST_F(StatusSummaryTest, TheDetailsGiveALongWaitInDays) {
   state.set_doomed_bytes(1);
   state.set_doomed_first_ms(kSevenDaysMs - 90'000);
   state.set_doomed_last_ms(kSevenDaysMs - 1000);
-  EXPECT_THAT(StatusDetailsText(status_), HasSubstr("become free in 7d, or"));
+  EXPECT_THAT(StatusDetailsText(status_), HasSubstr("become free in 7d;"));
 }
 
 }  // namespace

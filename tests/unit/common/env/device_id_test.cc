@@ -37,12 +37,33 @@ TEST(DeviceIdTest, PartitionsAndVolumesOfOneDiskAreThatDisk) {
   remove_all(sys);
 }
 
+TEST(DeviceIdTest, SubvolumesAndDatasetsShareTheirDisk) {
+  const std::filesystem::path mounts = std::filesystem::temp_directory_path() / MakeUuid();
+  std::ofstream(mounts) << "/dev/absent1 / btrfs rw 0 0\n"
+                           "/dev/absent1 /srv/a\\040b btrfs rw,subvol=/a 0 0\n"
+                           "/dev/absent2 /srv/other btrfs rw 0 0\n"
+                           "tank/a /tank/a zfs rw 0 0\n"
+                           "tank/deep/b /tank/b zfs rw 0 0\n"
+                           "fast /fast zfs rw 0 0\n"
+                           "tmpfs /tank/a/memory tmpfs rw 0 0\n";
+  unsigned number = 1000;
+  const auto disk = [&](const char* path) {
+    return DiskOfDirectory(makedev(0, ++number), path, mounts);
+  };
+  EXPECT_EQ(disk("/srv/a b/data"), disk("/srv/others"));
+  EXPECT_NE(disk("/srv/a b/data"), disk("/srv/other"));
+  EXPECT_EQ(disk("/tank/a"), disk("/tank/b/data"));
+  EXPECT_NE(disk("/tank/a"), disk("/fast"));
+  EXPECT_NE(disk("/tank/a"), disk("/tank/a/memory"));
+  remove(mounts);
+}
+
 TEST(DeviceIdTest, IsEqualOnlyWithinOneDevice) {
   FileSystem& fs = PosixFileSystem();
   EXPECT_EQ(DeviceIdOfDirectory(fs, "/proc"), DeviceIdOfDirectory(fs, "/proc/self"));
   EXPECT_NE(DeviceIdOfDirectory(fs, "/proc"), DeviceIdOfDirectory(fs, "/"));
   EXPECT_EQ(DeviceIdOfDirectory(fs, "/proc/missing"), 0u);
-  EXPECT_EQ(DeviceId(0), 0u);
+  EXPECT_EQ(DeviceId(0, "/"), 0u);
 }
 
 }  // namespace

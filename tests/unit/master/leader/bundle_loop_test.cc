@@ -247,7 +247,7 @@ TEST_F(BundleLoopTest, TheBlockedRepairOfAWhollyDeletedBundleKeepsUndoWindows) {
   key_prefix_ = "b/";
   Put(4);
   ASSERT_EQ(SettledReplicas(), 6u);
-  for (const std::string& key : keys_) DeleteIntoUndoWindow(key);
+  for (const std::string& key : keys_) DeleteIntoUndoWindow(key, Window::kDefault);
   BlockRepairOf(4);
   EXPECT_EQ(shard().doomed().size(), 4u);
 }
@@ -256,7 +256,7 @@ TEST_F(BundleLoopTest, TheBlockedRepairOfADeletedMemberEndsUndoWindowsForALiveOn
   key_prefix_ = "b/";
   Put(4);
   ASSERT_EQ(SettledReplicas(), 6u);
-  for (const size_t i : {0, 1, 2}) DeleteIntoUndoWindow(keys_[i]);
+  for (const size_t i : {0, 1, 2}) DeleteIntoUndoWindow(keys_[i], Window::kDefault);
   const uint64_t deleted = shard().doomed().entries().begin()->second.chunks.front().first;
   BlockRepairOf(shard().chunks().bundles().FirstFrom(0)->IndexOf(deleted));
   EXPECT_EQ(shard().doomed().size(), 0u);

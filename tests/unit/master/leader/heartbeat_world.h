@@ -360,15 +360,17 @@ class HeartbeatWorld : public ::testing::Test {
     }
     return key;
   }
-  // The window of the bucket "b" becomes a day.
-  void DeleteIntoUndoWindow(const std::string& key) {
+  // The window of the bucket "b" becomes a day. Only a default window gives way when space is short.
+  enum class Window { kOwn, kDefault };
+  void DeleteIntoUndoWindow(const std::string& key, Window window = Window::kOwn) {
     mlog::Command rules;
     rules.mutable_set_bucket_rules()->set_bucket("b");
     rules.mutable_set_bucket_rules()->set_revision(1);
     rules.mutable_set_bucket_rules()->mutable_undo()->set_window_ms(86'400'000);
-    Apply(rules);
+    if (window == Window::kOwn) Apply(rules);
     mlog::Command command;
     command.mutable_delete_object()->set_key(key);
+    if (window == Window::kDefault) command.mutable_delete_object()->set_grace_ms(86'400'000);
     command.mutable_undo()->set_default_window_ms(86'400'000);
     EXPECT_EQ(Apply(command).text(), "");
   }

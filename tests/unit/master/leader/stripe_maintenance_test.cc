@@ -154,7 +154,9 @@ TEST_F(StripeMaintenanceTest, OnlyALiveFragmentThatLacksSpaceEndsUndoWindows) {
   const uint64_t live = StoreStripe();
   key_ = KeyInBucket();
   const uint64_t deleted = StoreStripe();
-  DeleteIntoUndoWindow(key_);
+  DeleteIntoUndoWindow(key_, Window::kDefault);
+  StoreStripe();  // which the full disk can give up
+  DeleteIntoUndoWindow(key_, Window::kDefault);
   server(3).capacity_bytes = 1;
   sim_.RunFor(absl::Seconds(30));
   server(3).Lose(TestMachine::Handle(deleted + 2));
