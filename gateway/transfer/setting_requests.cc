@@ -108,7 +108,8 @@ std::string WithoutBarriers(const std::string& policy) {
 
 absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
   const std::string scope(param::kPolicyScope.name);
-  if (!absl::StrContains(policy, "\"Deny\"")) return Headers();
+  if (!absl::StrContains(policy, "\"Deny\"") && !absl::StrContains(policy, "\"Condition\""))
+    return Headers();
   ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
   if (binds_users) return Headers();
   job.report.AddNote(job.bucket, "policy",

@@ -27,6 +27,7 @@ std::shared_ptr<const iam::Policy> PolicyOf(const Bucket& bucket) {
   auto policy = std::make_shared<iam::Policy>(*stored);
   policy->needs_context = true;
   for (iam::Statement& statement : policy->statements) {
+    statement.from_minio = true;
     statement.conditions.push_back(*iam::Condition::Parse("StringEquals", "aws:PrincipalType",
                                                           {"Anonymous"}, /*variables=*/false));
   }

@@ -86,7 +86,24 @@ bool IsPrivateNetwork(const Network& network) {
 
 bool IsEmptyInMinioIfMissing(absl::string_view key) {
   return key == "aws:referer" || key == "aws:useragent" || key == "aws:username" ||
-         key == "s3:versionid";
+         key == "s3:versionid" || key == "s3:signatureversion" || key == "s3:authtype";
+}
+
+std::vector<std::string> ValuesOf(const std::string& key, const Context& context) {
+  const auto found = context.find(key);
+  return found == context.end() ? std::vector<std::string>() : found->second;
+}
+
+// The values that MinIO would give the key in this request.
+std::vector<std::string> ValuesInMinio(const std::string& key, const Context& context) {
+  const auto is = [&context](const char* other, const char* value) {
+    return absl::c_linear_search(ValuesOf(other, context), value);
+  };
+  if (key == "aws:userid" && is("aws:principaltype", "Anonymous")) return {""};
+  if (key == "s3:signatureage" && !is("s3:authtype", "REST-QUERY-STRING")) return {};
+  if (context.contains(key)) return ValuesOf(key, context);
+  if (IsEmptyInMinioIfMissing(key)) return {""};
+  return {};
 }
 
 // NAME and arn:aws:kms:NAME are one key. The ARN counts only for a pattern that needs one of its
@@ -201,19 +218,32 @@ bool Condition::MatchesOne(const std::string& given, const Context& context) con
 
 bool Condition::Holds(const Context& context) const { return HoldsFor(quantifier_, context); }
 
-bool Condition::Holds(const Context& context, bool allows) const {
+bool Condition::Holds(const Context& context, bool allows, bool from_minio) const {
   const bool of_tag =
       quantifier_ == Quantifier::kNone && absl::StrContains(key_, '/') && context.contains(key_);
   const bool holds = HoldsFor(!of_tag  ? quantifier_
                               : allows ? Quantifier::kAll
                                        : Quantifier::kAny,
                               context);
-  // An empty value that a policy names stands for the missing key, wherever that is the stricter reading.
-  const bool can_narrow = holds == allows && operator_->negated == allows;
-  if (!can_narrow || !IsEmptyInMinioIfMissing(key_) || context.contains(key_)) return holds;
-  const bool names_empty = absl::c_any_of(
-      patterns_, [&](const Pattern& one) { return one.Matches("", context) && one.IsFixed(); });
-  return names_empty ? !allows : holds;
+  if (holds != allows || if_exists_) return holds;
+  // Only in MinIO does an empty value stand for one of these keys.
+  from_minio |= IsEmptyInMinioIfMissing(key_) && absl::c_any_of(patterns_, [&](const Pattern& one) {
+                  return one.IsFixed() && one.Matches("", context);
+                });
+  return from_minio ? HoldsInMinio(context, allows) : holds;
+}
+
+// MinIO negates the result for all values, and no comparison holds for a missing key.
+bool Condition::HoldsInMinio(const Context& context, bool allows) const {
+  std::vector<std::string> values = ValuesInMinio(key_, context);
+  if (key_ == "s3:x-amz-copy-source" && !values.empty() && operator_->negated == allows) {
+    values.front().insert(0, "/");  // the spelling of most clients, which MinIO keeps
+  }
+  if (operator_->type == Op::kNull) return MatchesOne(values.empty() ? "true" : "false", context);
+  if (!numbers_.empty() && values.empty()) return false;
+  const auto matches = [&](const std::string& value) { return MatchesOne(value, context); };
+  return operator_->negated != (quantifier_ == Quantifier::kAll ? absl::c_all_of(values, matches)
+                                                                : absl::c_any_of(values, matches));
 }
 
 bool Condition::HoldsFor(Quantifier quantifier, const Context& context) const {

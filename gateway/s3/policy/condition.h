@@ -31,8 +31,9 @@ class Condition {
 
   bool Holds(const Context& context) const;
   // The same in a statement with this effect. Tags that differ only in case cannot outvote each other:
-  // an Allow needs all of them to fit, and a Deny one.
-  bool Holds(const Context& context, bool allows) const;
+  // an Allow needs all of them to fit, and a Deny one. With `from_minio`, an Allow must also hold as
+  // MinIO reads it, and a Deny holds in either reading.
+  bool Holds(const Context& context, bool allows, bool from_minio = false) const;
   // Whether only particular callers or networks can satisfy it.
   bool RestrictsCaller() const;
   const std::string& key() const { return key_; }
@@ -43,6 +44,7 @@ class Condition {
 
   absl::Status AddValue(const std::string& value, bool variables);
   bool HoldsFor(Quantifier quantifier, const Context& context) const;
+  bool HoldsInMinio(const Context& context, bool allows) const;
   bool MatchesOne(const std::string& given, const Context& context) const;
 
   const ConditionOperator* operator_ = nullptr;

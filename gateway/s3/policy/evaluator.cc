@@ -69,10 +69,16 @@ bool HoldsForTokenGroups(const Condition& condition, const AccessRequest& reques
   return condition.Holds(context);
 }
 
-bool ConditionsHold(const Statement& statement, const AccessRequest& request) {
+bool ConditionsHold(const Statement& statement, const AccessRequest& request, bool as_minio) {
+  const bool from_minio = as_minio || statement.from_minio;
   return absl::c_all_of(statement.conditions, [&](const Condition& condition) {
     if (request.continues_upload && DescribesNewObject(condition.key())) return statement.allows;
-    return condition.Holds(request.context, statement.allows) ||
+    if (from_minio && condition.key() == "s3:locationconstraint" &&
+        request.action.name != "s3:CreateBucket") {  // MinIO has no such key then
+      if (condition.Holds({}, statement.allows, from_minio) != statement.allows)
+        return !statement.allows;
+    }
+    return condition.Holds(request.context, statement.allows, from_minio) ||
            (!statement.allows && HoldsForTokenGroups(condition, request));
   });
 }
@@ -131,10 +137,11 @@ bool Applies(const Statement& statement, const AccessRequest& request, std::stri
   });
   if (named == statement.not_principal) return false;
   if (IsAdminAction(request.action.name))
-    return CoversAdminRequest(statement, request) && ConditionsHold(statement, request);
-  if (DeniesLogin(statement, request)) return ConditionsHold(statement, request);
+    return CoversAdminRequest(statement, request) && ConditionsHold(statement, request, as_minio);
+  if (DeniesLogin(statement, request)) return ConditionsHold(statement, request, as_minio);
   return CoversAction(statement, request, as_minio) &&
-         CoversResource(statement, request, arn, as_minio) && ConditionsHold(statement, request);
+         CoversResource(statement, request, arn, as_minio) &&
+         ConditionsHold(statement, request, as_minio);
 }
 
 // The first statements of each effect that apply.

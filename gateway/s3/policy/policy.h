@@ -36,6 +36,7 @@ struct Statement {
   bool not_action = false;
   bool not_resource = false;
   std::vector<Condition> conditions;
+  bool from_minio = false;  // of a bucket's policy that was written for MinIO
   // For admin_actions: the buckets that Resource covers whole, or NotResource in part. Absent without either.
   std::optional<std::vector<Pattern>> admin_buckets = std::nullopt;
 

@@ -244,5 +244,17 @@ TEST(ConditionTest, AnEmptyValueStandsForAMissingKeyOnlyWhereThatNarrows) {
   EXPECT_FALSE(Condition::Parse("StringLike", "aws:Referer", {"*"}, true)->Holds({}, false));
 }
 
+TEST(ConditionTest, AConditionFromMinioTakesTheStricterReadingOfAMissingKey) {
+  for (const auto& [name, key, value] :
+       {std::tuple("StringLike", "aws:Referer", "*"), std::tuple("Null", "aws:username", "true"),
+        std::tuple("ForAllValues:StringEquals", "s3:authType", "REST-HEADER"),
+        std::tuple("ForAnyValue:StringNotEquals", "s3:prefix", "a/"),
+        std::tuple("NumericNotEquals", "s3:max-keys", "1")}) {
+    const Condition condition = Condition::Parse(name, key, {value}, true).value();
+    EXPECT_FALSE(condition.Holds({}, /*allows=*/true, /*from_minio=*/true)) << name;
+    EXPECT_TRUE(condition.Holds({}, /*allows=*/false, /*from_minio=*/true)) << name;
+  }
+}
+
 }  // namespace
 }  // namespace ballast::s3::iam
