@@ -104,7 +104,8 @@ class Undeleter {
     }
     RETURN_IF_ERROR(WarnOfLimitedReach());
     if (selected_ == 0 && keys_.exact) return ExplainNothing();
-    if (selected_ == 0 && !restored.has_value()) return ExplainNoKeys();
+    const bool restores_bucket = target.means_deleted || (restored.has_value() && IsWholeBucket());
+    if (selected_ == 0 && !restores_bucket) return ExplainNoKeys();
     if (undoes_last_ && left_deleted_ > 0) {
       RETURN_IF_ERROR(Warn(absl::StrCat(
           "this undoes the deletion that began at ", s3::XmlDate(since_unix_ms_), "; ",
@@ -118,6 +119,8 @@ class Undeleter {
 
  private:
   using Kind = s3::UndeleteStep::Kind;
+
+  bool IsWholeBucket() const { return keys_.prefix == keys_.bucket + "/"; }
 
   // The removal of a broker does not reach the rules of deleted buckets.
   absl::Status DropRulesWithoutBroker() {
@@ -174,7 +177,7 @@ class Undeleter {
     since_unix_ms_ = request_.since_unix_ms();
     all_versions_ = request_.all_versions();
     const bool is_versioned = bucket_.versioning == s3::kVersioningEnabled;
-    const bool of_bucket = restored.has_value() && keys_.prefix == keys_.bucket + "/";
+    const bool of_bucket = restored.has_value() && IsWholeBucket();
     const bool asks_last = request_.id() == kLastDeletionId;
     if (since_unix_ms_ != 0 || !(of_bucket || asks_last)) {
       all_versions_ |= of_bucket && is_versioned;

@@ -116,6 +116,11 @@ class UndeleteTest(UndoCase):
         self.assertIn("nothing to restore", self.ballast("undelete", self.bucket, status=1))
         self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", then, status=1))
 
+    def test_a_mistyped_folder_fails_also_in_a_restored_bucket(self):
+        self.s3.delete_bucket(Bucket=self.bucket)
+        self.ballast("undelete", self.bucket)
+        self.assertIn("nothing to restore", self.ballast("undelete", f"{self.bucket}/typo/", status=1))
+
     def test_quotas_and_blocked_acls_are_respected(self):
         self.write(b"public", "public", ACL="public-read")
         self.write(CHUNKED)
