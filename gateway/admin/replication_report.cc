@@ -36,7 +36,7 @@ std::string DescribeProgress(const Progress& progress, bool differs) {
   std::string text =
       progress.has_complete_unix_ms()
           ? absl::StrCat("complete up to ", CompleteTimeText(progress.complete_unix_ms()))
-      : differs                     ? "not complete, because the copy differs"
+      : differs                     ? "not complete, because the copy differs or awaits a check"
       : progress.failing_keys() > 0 ? "not complete while keys fail"
                                     : "not complete until a first copy or a repair ends";
   if (progress.pending_keys() > 0) {
@@ -117,9 +117,11 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
   if (!lost.empty()) {
     findings.push_back(client::MakeFinding(
         Finding::CODE_COPY_DIFFERS, Finding::SEVERITY_WARNING, {},
-        absl::StrCat(subject(lost), ": the destination has lost its bucket or its key"),
-        {"repair the destination; the next check then sends what it lacks",
-         "ballast replicate status"}));
+        absl::StrCat(
+            subject(lost),
+            ": the destination has lost its bucket or its key, or this store was restored"),
+        {"repair the destination if necessary; the next check compares it, and so does",
+         "ballast replicate verify"}));
   }
   if (!unreachable.empty()) {
     findings.push_back(client::MakeFinding(

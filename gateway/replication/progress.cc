@@ -20,6 +20,7 @@
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/model/unbucketed_objects.h"
+#include "gateway/s3/model/unconfirmed_copy.h"
 
 namespace ballast::s3 {
 namespace {
@@ -136,6 +137,8 @@ absl::StatusOr<ReplicationStatus> MeasureProgress(client::Client& client, const 
   if (absl::c_any_of(found.targets, [](const auto& bound) { return bound.target.id != 0; })) {
     ASSIGN_OR_RETURN(backlogs, client::History(client, cancel).Backlog({}));
   }
+  const bool is_unconfirmed =
+      !found.targets.empty() && absl::IsFailedPrecondition(CheckConfirmed(client, cancel));
   ReplicationStatus status;
   status.set_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
   status.mutable_warnings()->Add(found.warnings.begin(), found.warnings.end());
@@ -145,7 +148,12 @@ absl::StatusOr<ReplicationStatus> MeasureProgress(client::Client& client, const 
     if (bound.target.rules.empty()) continue;
     ReplicationProgress& progress = *status.add_targets() =
         ProgressOf(bound, backlogs[bound.target.id]);
-    replication::AddCheck(checks[bound.target.uuid].state, bound.target.id, progress);
+    replication::CheckState& check = checks[bound.target.uuid].state;
+    if (is_unconfirmed) {
+      check.Bind(bound.target.id);
+      check.Suspect();
+    }
+    replication::AddCheck(check, bound.target.id, progress);
     all_complete = all_complete && progress.has_complete_unix_ms();
     complete_unix_ms = std::min(complete_unix_ms, progress.complete_unix_ms());
     status.set_pending_keys(status.pending_keys() + progress.pending_keys());
@@ -154,6 +162,21 @@ absl::StatusOr<ReplicationStatus> MeasureProgress(client::Client& client, const 
   }
   if (all_complete && !status.targets().empty()) status.set_complete_unix_ms(complete_unix_ms);
   return status;
+}
+
+absl::Status SuspectAllCopies(client::Client& client, client::Cancellation* cancel) {
+  ASSIGN_OR_RETURN(const BoundTargets found, FindTargets(client, {}, cancel));
+  const replication::CheckRecords records(client, cancel);
+  for (const BoundTarget& bound : found.targets) {
+    if (bound.target.id == 0) continue;
+    RETURN_IF_ERROR(client::RepeatOnConflict([&]() -> absl::Status {
+      ASSIGN_OR_RETURN(replication::StoredCheck check, records.Read(bound.target.uuid));
+      check.state.Bind(bound.target.id);
+      check.state.Suspect();
+      return records.Write(bound.target.uuid, check);
+    }));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::optional<ReplicationStatus>> MeasureAllProgress(client::Client& client,

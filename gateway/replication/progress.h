@@ -62,4 +62,7 @@ absl::Status AddCopySources(client::Client& client, v1::admin::ReplicationStatus
 absl::StatusOr<std::optional<v1::admin::ReplicationStatus>> MeasureAllProgress(
     client::Client& client, client::Cancellation* cancel);
 
+// No copy counts as complete until it has been checked again.
+absl::Status SuspectAllCopies(client::Client& client, client::Cancellation* cancel);
+
 }  // namespace ballast::s3

@@ -280,9 +280,9 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
       client, destination_name, probe.has_value() ? &store : nullptr, go_on, result.warnings);
   if (!probe.has_value()) return TransferResult{.unsupported = true};
   if (!KeepsSecrets(destination)) {
-    return absl::FailedPreconditionError(
-        "secret keys are not sent over plain HTTP; use HTTPS, or 'ballast destination set "
-        "--allow-plaintext'");
+    return absl::FailedPreconditionError(absl::StrCat(
+        "secret keys are not sent over plain HTTP; use HTTPS, or 'ballast destination set ",
+        destination_name, " --allow-plaintext'"));
   }
   RETURN_IF_ERROR(CompareIntegrations(client, *probe, result.warnings));
   ASSIGN_OR_RETURN(SourceRecords records, ReadSourceRecords(client, go_on, result.warnings));

@@ -192,6 +192,7 @@ class MasterGroupsTest(MachinesCase):
         for machine in (*one[1:4], *two[:3]):
             machine.start("--join", one[0].invite(), "--cluster-address", machine.address)
         self.wait_for_groups(2)
+        one[0].output("ballast", "confirm-copy")
         self.wait_for_redundancy(one[0])
         self.load.verify(one[4])
 

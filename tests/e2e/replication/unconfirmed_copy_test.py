@@ -46,6 +46,27 @@ class UnconfirmedCopyTest(WholeStoreCase):
         receiver.wait(2)
         self.assertNotIn("COPY_LIMITED", str(home.query("status")["findings"]))
 
+    def test_a_confirmed_copy_does_not_claim_a_destination_that_is_ahead_of_it(self):
+        home, away = self.new_ballast("home"), self.new_ballast("away")
+        home.create_bucket("files", versioned=False)
+        home.s3.put_object(Bucket="files", Key="key", Body=b"old")
+        self.connect(home, away)
+        home.wait()
+        home.kill()
+        shutil.copytree(home.directory / "disk", home.directory / "backup")
+        home.start()
+        home.s3.put_object(Bucket="files", Key="key", Body=b"newer")
+        home.wait()
+        home.kill()
+        shutil.rmtree(home.directory / "disk")
+        (home.directory / "backup").rename(home.directory / "disk")
+        home.start()
+        self.assertNotIn("complete up to", home.run("replicate", "status", status=None))
+        home.run("confirm-copy")
+        self.assertNotIn("complete up to", home.run("replicate", "status", status=None))
+        poll_until(lambda: "differs  " in home.run("replicate", "status", status=None), 60, "the check finds the key")
+        self.assertEqual(away.bodies("files"), {"key": b"newer"})
+
     def test_a_snapshot_on_another_machine_is_a_copy(self):
         home, away = self.new_ballast("home"), self.new_ballast("away")
         home.create_bucket("files", versioned=False)
