@@ -23,6 +23,7 @@ using crypto::WrappedRing;
 
 // The ring is an attribute of an empty record.
 constexpr char kRingEntry[] = "x-ballast-key-ring";
+constexpr char kFormerKeyEntry[] = "x-ballast-former-sealing-key";
 constexpr int kRingWritesMax = 100;
 
 crypto::RingKey NewRingKey() {
@@ -117,7 +118,7 @@ absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
     ASSIGN_OR_RETURN(const MasterKey::Source source, SourceOfNewRing());
     ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(source));
     ASSIGN_OR_RETURN(const bool created,
-                     Store(WrappedRing::Of({NewRingKey()}, master).Encode(), 0));
+                     Store({0, WrappedRing::Of({NewRingKey()}, master).Encode()}));
     if (created) LogInfo("s3.key_ring_created", {{"master_key", master.key.Fingerprint()}});
   }
   return RingContended();
@@ -146,6 +147,15 @@ absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe(client::Cancel
   ASSIGN_OR_RETURN(const Record record, Load(cancel));
   if (record.generation == 0) return std::nullopt;
   return WrappedRing::Parse(record.text);
+}
+
+absl::StatusOr<std::string> KeyRingStore::FormerSealingKeyOnDisks(client::Cancellation* cancel) {
+  ASSIGN_OR_RETURN(const Record record, Load(cancel));
+  if (record.former_sealing_key.empty()) return "";
+  ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, SealingKeys());
+  const bool is_kept = absl::c_any_of(
+      keys, [&](const crypto::Key& key) { return key.Fingerprint() == record.former_sealing_key; });
+  return is_kept ? record.former_sealing_key : "";
 }
 
 absl::Status KeyRingStore::CheckMayCreate() {
@@ -179,8 +189,13 @@ absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Replace(const Snapshot&
   if (keys.size() < crypto::kRingKeysMax) keys.push_back(NewRingKey());
   ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(source));
   WrappedRing ring = WrappedRing::Of(keys, master);
-  ASSIGN_OR_RETURN(const bool stored,
-                   Store(ring.Encode(), old == nullptr ? 0 : old->record.generation));
+  Record record = old == nullptr ? Record() : old->record;
+  if (old != nullptr && old->master_source == MasterKey::Source::kSealingKey) {
+    ASSIGN_OR_RETURN(const WrappedRing before, WrappedRing::Parse(record.text));
+    record.former_sealing_key = before.master_fingerprint;
+  }
+  record.text = ring.Encode();
+  ASSIGN_OR_RETURN(const bool stored, Store(record));
   if (!stored) return std::nullopt;
   return ring;
 }
@@ -192,12 +207,16 @@ absl::StatusOr<KeyRingStore::Record> KeyRingStore::Load(client::Cancellation* ca
   if (object->size_bytes() > 0) {  // the envelope of a newer release
     RETURN_IF_ERROR(client::Records(client_).Read(kKeyRingObject, cancel).status());
   }
-  return Record{object->generation(), std::string(MetadataOf(*object, kRingEntry))};
+  return Record{object->generation(), std::string(MetadataOf(*object, kRingEntry)),
+                std::string(MetadataOf(*object, kFormerKeyEntry))};
 }
 
-absl::StatusOr<bool> KeyRingStore::Store(const std::string& text, uint64_t generation) {
+absl::StatusOr<bool> KeyRingStore::Store(const Record& record) {
+  client::MetadataPairs entries = {{kRingEntry, record.text}};
+  if (!record.former_sealing_key.empty())
+    entries.emplace_back(kFormerKeyEntry, record.former_sealing_key);
   const auto stored =
-      client::Records(client_).Store(kKeyRingObject, "", generation, {{kRingEntry, text}});
+      client::Records(client_).Store(kKeyRingObject, "", record.generation, entries);
   if (ReasonOf(stored.status()) == v1::REASON_GENERATION_MISMATCH) return false;
   RETURN_IF_ERROR(stored.status());
   return true;
@@ -215,7 +234,7 @@ absl::StatusOr<KeyRingStore::Snapshot> KeyRingStore::Refresh() {
     if (ring == nullptr) return ring;
     // Somebody deleted the record, and this may be the last copy of the keys.
     LogWarning("s3.key_ring_restored", {{"record", kKeyRingObject}});
-    RETURN_IF_ERROR(Store(ring->record.text, 0).status());
+    RETURN_IF_ERROR(Store({0, ring->record.text, ring->record.former_sealing_key}).status());
     if (MayKeep(ring)) return ring;
     return absl::UnavailableError("the record of the key ring was restored; try again");
   }

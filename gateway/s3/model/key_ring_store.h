@@ -64,6 +64,8 @@ class KeyRingStore {
   // The record, without opening it; absent before the first use of SSE-S3.
   absl::StatusOr<std::optional<crypto::WrappedRing>> Describe();
   absl::StatusOr<std::optional<crypto::WrappedRing>> Describe(client::Cancellation* cancel);
+  // The id of a sealing key that wrapped the ring earlier, and that the cluster still has; else empty.
+  absl::StatusOr<std::string> FormerSealingKeyOnDisks(client::Cancellation* cancel);
   // Whether a master key for a new ring is at hand.
   absl::Status CheckMayCreate();
   // Whether a master key that opens `ring` is at hand.
@@ -80,6 +82,7 @@ class KeyRingStore {
   struct Record {
     uint64_t generation = 0;  // 0: there is none
     std::string text;
+    std::string former_sealing_key = {};  // the fingerprint of the last one that wrapped the ring
   };
   struct OpenRing {
     Record record;
@@ -95,7 +98,7 @@ class KeyRingStore {
   bool MayKeep(const Snapshot& ring) const;
   absl::StatusOr<Record> Load(client::Cancellation* cancel = nullptr);
   // False if the record's generation is another one.
-  absl::StatusOr<bool> Store(const std::string& text, uint64_t generation);
+  absl::StatusOr<bool> Store(const Record& record);
   // The current ring; null if there is none.
   absl::StatusOr<Snapshot> Refresh();
   absl::StatusOr<crypto::KeyRing> Open(const crypto::WrappedRing& ring);

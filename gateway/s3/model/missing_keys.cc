@@ -88,13 +88,25 @@ std::optional<v1::Finding> FindMissingSealingKeys(client::Client& client,
 
 std::optional<v1::Finding> FindMasterKeyOnDisks(client::Client& client,
                                                 client::Cancellation* cancel) {
-  const auto ring = KeyRingStore(client, "").Describe(cancel);
-  if (!ring.ok() || !ring->has_value() ||
-      (*ring)->master_source != crypto::MasterKey::Source::kSealingKey) {
-    return std::nullopt;
-  }
+  KeyRingStore store(client, "");
+  const auto ring = store.Describe(cancel);
+  if (!ring.ok() || !ring->has_value()) return std::nullopt;
+  const bool has_moved = (*ring)->master_source != crypto::MasterKey::Source::kSealingKey;
+  const std::string former = has_moved ? store.FormerSealingKeyOnDisks(cancel).value_or("") : "";
+  if (has_moved && former.empty()) return std::nullopt;
   const auto nodes = client::ReadWrappedNodes(client, cancel);
   if (!nodes.ok() || (nodes->wanted && nodes->unwrapped.empty())) return std::nullopt;
+  if (has_moved) {
+    return client::MakeFinding(v1::Finding::CODE_MASTER_KEY_ON_DISKS,
+                               v1::Finding::SEVERITY_DEGRADED, {},
+                               "the former master key of SSE-S3 is on the store's disks, and opens "
+                               "their old logs and backups, "
+                               "so a stolen disk reveals encrypted objects",
+                               {absl::StrCat("run 'ballast secure --rotate' once; then stop each "
+                                             "node in turn, and move security/sealing-",
+                                             former, ".key from its disks to a safe place"),
+                                ""});
+  }
   return client::MakeFinding(
       v1::Finding::CODE_MASTER_KEY_ON_DISKS, v1::Finding::SEVERITY_DEGRADED, {},
       "the master key of SSE-S3 is on the store's disks, so a stolen disk reveals encrypted "

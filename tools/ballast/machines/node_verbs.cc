@@ -44,7 +44,8 @@ absl::Status RunInvite(Command& command, const InviteFlags& flags) {
       command, invitation, absl::StrCat("ballastd --join ", invitation.token(), " /srv/disk1\n")));
   if (command.notes_wanted() && !invitation.controllers().empty()) {
     Note(absl::StrCat("run this on the new machine within ", absl::FormatDuration(flags.valid),
-                      ", with its own directories; it admits one machine, which must reach ",
+                      ", with its own directories and any --encryption-key-file of the others; it "
+                      "admits one machine, which must reach ",
                       invitation.controllers(0), " and the next ports"));
   }
   return absl::OkStatus();

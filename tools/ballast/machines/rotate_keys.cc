@@ -37,7 +37,8 @@ std::string FinishedText(const api::KeyRotation& rotation) {
   std::string text = absl::StrCat(
       "the certificate authority, the servers' keys and the sealing key are replaced\n"
       "copy the new sealing key to a safe place with 'ballast sealing-key export FILE': ",
-      file(rotation.sealing_key_id()), "\nkeep the old one as long as you keep earlier backups: ",
+      file(rotation.sealing_key_id()),
+      "\nkeep a copy of the old one as long as you keep earlier backups: ",
       file(rotation.previous_sealing_key_id()),
       "\nan old disk still reveals the secrets that it held: replace those of access keys, "
       "webhooks, destinations and OpenID providers, the credentials for Vault, LDAP and brokers, "

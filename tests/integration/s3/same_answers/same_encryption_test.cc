@@ -352,7 +352,7 @@ TEST(EncryptedStoreTest, ANewStoreEncryptsOnlyWithAKeyOffItsDisks) {
   EXPECT_EQ(s3::KeyRingStore(store->client(), "").Describe().value(), std::nullopt);
 }
 
-TEST(EncryptedStoreTest, AKeyOnTheDisksKeepsServingAndFailsTheCheckUntilItMoves) {
+TEST(EncryptedStoreTest, AKeyOnTheDisksKeepsServingAndFailsTheCheckAlsoAfterTheRingHasMoved) {
   TestStore store;
   const Actor root = store.Root();
   const auto severity = [&] {
@@ -373,7 +373,8 @@ TEST(EncryptedStoreTest, AKeyOnTheDisksKeepsServingAndFailsTheCheckUntilItMoves)
 
   const Json file = {{"content", kTestMasterKey}};
   root.Admin("RotateEncryption", {{"key_file", file}}).Must();
-  EXPECT_EQ(severity(), "");
+  EXPECT_EQ(severity(), "SEVERITY_DEGRADED")
+      << "the disks still have the ring under the sealing key";
   EXPECT_FALSE(root.Admin("RotateEncryption", {{"key_file", file}, {"to_sealing_key", true}}).ok());
   root.Admin("RotateEncryption").Must();
   EXPECT_EQ(root.Get("/old/k").body, "secret");
