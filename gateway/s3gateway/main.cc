@@ -40,11 +40,18 @@
 namespace ballast::s3 {
 namespace {
 
+constexpr char kNodeCredentialsText[] =
+    "the cluster admits this server only with a node's certificate; run 'ballast credentials "
+    "--role "
+    "node --out DIR' on a shard controller's machine, and start it with --credentials DIR";
+
 // Null if a stop signal arrives first.
 absl::StatusOr<std::unique_ptr<client::Client>> ConnectWhenReady(
     const client::ClientOptions& options) {
   while (true) {
     auto connected = client::Client::Connect(options);
+    if (absl::IsUnauthenticated(connected.status()) && !GetProcessSecurity().dials_tls)
+      return absl::InvalidArgumentError(kNodeCredentialsText);
     if (!IsClusterSlow(connected.status(), options.cluster)) return connected;
     if (IsStopSignalPending()) return std::unique_ptr<client::Client>();
     options.on_waiting(connected.status().message());
@@ -52,12 +59,17 @@ absl::StatusOr<std::unique_ptr<client::Client>> ConnectWhenReady(
 }
 
 // A flag that differs from its default takes precedence. The gateway also starts during an outage.
-void ApplyStoredConfiguration(client::Client& client, EndpointFlags& flags,
-                              EndpointOptions& options) {
+absl::Status ApplyStoredConfiguration(client::Client& client, EndpointFlags& flags,
+                                      EndpointOptions& options) {
   const auto process = std::make_shared<config::Process>();
   options.process = process;
   const absl::StatusOr<config::Stored> stored = config::Read(client);
-  if (!stored.ok()) return LogWarning("config.not_applied", {{"error", stored.status().message()}});
+  if (absl::IsPermissionDenied(stored.status()))
+    return absl::InvalidArgumentError(kNodeCredentialsText);
+  if (!stored.ok()) {
+    LogWarning("config.not_applied", {{"error", stored.status().message()}});
+    return absl::OkStatus();
+  }
   process->at_start = *stored;
   const EndpointFlags defaults;
   const std::set<std::string> given = {
@@ -68,6 +80,7 @@ void ApplyStoredConfiguration(client::Client& client, EndpointFlags& flags,
   for (const std::string& problem : config::ApplyStartSettings(stored->settings, given, options))
     LogWarning("config.not_applied", {{"error", problem}});
   flags.region = options.region;
+  return absl::OkStatus();
 }
 
 absl::StatusOr<int> Run(EndpointFlags& flags, const console::ConsoleFlags& console_flags,
@@ -106,7 +119,7 @@ absl::StatusOr<int> Run(EndpointFlags& flags, const console::ConsoleFlags& conso
   };
   // The endpoint cannot start before an expired certificate is renewed. Only a first one needs the port.
   if (!credentials.empty()) start_trust("s3gateway");
-  ApplyStoredConfiguration(*client, flags, options);
+  RETURN_IF_ERROR(ApplyStoredConfiguration(*client, flags, options));
   admin::standby::AskWhetherReplaced(*client);
   ASSIGN_OR_RETURN(const std::unique_ptr<Endpoint> endpoint, Endpoint::Start(options, *client));
   if (credentials.empty() && trust != nullptr)

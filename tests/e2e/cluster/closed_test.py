@@ -151,6 +151,10 @@ class ClosedTest(MachinesCase):
         refused = d.run("chunkserver", "run", "--folder", "chunks", "--shardctl", a.address, "--listen", f"{d.host}:7600")
         self.assertEqual(refused.returncode, 2)
         self.assertIn("ballast credentials --role node", refused.stderr)
+        a.output("ballast", "--cluster", a.address, "credentials", "--out", self.scratch / "of_client")
+        for flags in ((), ("--credentials", self.scratch / "of_client")):
+            refused = d.run("s3gateway", "--cluster", a.address, *flags)
+            self.assertEqual((refused.returncode, "--role node" in refused.stderr), (2, True), refused.stderr)
 
     def test_the_embedded_cluster_of_the_json_gateway(self):
         a = self.machine("embedded")
