@@ -11,7 +11,7 @@ from cluster_case import CALL_SECONDS
 class CommandLineClient:
     def __init__(self, cluster, binaries):
         self._program = binaries / "ballast"
-        self._environment = cluster.environment()
+        self._environment = {**cluster.environment(), "BALLAST_NO_BUCKET": "1"}
 
     def _run(self, *arguments, data=b""):
         done = subprocess.run([self._program, *arguments, "--timeout=5m"], input=data, env=self._environment,
