@@ -108,12 +108,14 @@ std::string WithoutBarriers(const std::string& policy) {
 
 absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
   const std::string scope(param::kPolicyScope.name);
-  if (!absl::StrContains(policy, "\"Deny\"") && !absl::StrContains(policy, "\"Condition\""))
-    return Headers();
+  const bool denies = absl::StrContains(policy, "\"Deny\"");
+  if (!denies && !absl::StrContains(policy, "\"Condition\"")) return Headers();
   ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
   if (binds_users) return Headers();
-  job.report.AddNote(job.bucket, "policy",
-                     "as in the source, it applies to anonymous requests only");
+  if (denies) {
+    job.report.AddNote(job.bucket, "policy",
+                       "as in the source, it applies to anonymous requests only");
+  }
   return Headers{{scope, "anonymous"}};
 }
 

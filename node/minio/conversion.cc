@@ -23,6 +23,7 @@
 #include "node/disks/disk_entries.h"
 #include "node/membership/enrollment.h"
 #include "node/minio/activity.h"
+#include "node/minio/conversion_endpoint.h"
 #include "node/minio/preparation.h"
 #include "node/minio/root_key.h"
 #include "node/minio/space.h"
@@ -46,19 +47,12 @@ constexpr char kStateUnknown[] = "unknown";
 constexpr char kDeploymentField[] = "deployment";
 constexpr char kLastWriteField[] = "last_write_unix_ns";
 constexpr char kConsumedField[] = "consumed";
+constexpr char kFollowedField[] = "followed_write_unix_ns";
 
-// Exists only while the public endpoint does not serve.
-constexpr char kConversionKeyId[] = "ballastd-minio-conversion";
 constexpr absl::Duration kProgressLogInterval = absl::Seconds(10);
-constexpr absl::Duration kLongerThanAConversion = absl::Hours(24 * 365);
 constexpr uint32_t kKeysBesideMinio = 8;
 
 using Stage = s3::importer::ConversionOptions::Stage;
-
-absl::Status RemoveConversionKey(client::Client& client) {
-  const absl::Status removed = client::AccessKeys(client).Remove(kConversionKeyId);
-  return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
-}
 
 absl::Status SetAutoEncryption(client::Client& client, bool on, const s3::KeyFiles& keys) {
   absl::Status status =
@@ -126,6 +120,7 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
       return absl::OkStatus();
     }
   } else if (state != kStateCopying) {
+    RETURN_IF_ERROR(FollowLaterRun(client, endpoint));
     return flags_.mode == "abandon" ? RecordSkippedData(client, SkipOrigin::kAbandoned)
                                     : absl::OkStatus();
   } else if (flags_.mode == "ignore") {
@@ -150,6 +145,21 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
   return machines_.TakeOutage()
              ? absl::UnavailableError("a machine was down; the conversion resumes")
              : status;
+}
+
+// Otherwise a return to Ballast would undo what has been revoked in MinIO meanwhile.
+absl::Status MinioConversion::FollowLaterRun(client::Client& client,
+                                             const s3::EndpointOptions& endpoint) {
+  const int64_t last_write = LastMinioWrite(source_.paths);
+  int64_t converted = 0;
+  if (flags_.mode == "ignore" || !flags_.hosts.empty() || !record_.Field(kConsumedField).empty() ||
+      !absl::SimpleAtoi(record_.Field(kLastWriteField), &converted) || last_write <= converted ||
+      record_.Field(kFollowedField) == absl::StrCat(last_write)) {
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(FollowRightsOfMinio(client, source_, endpoint, cancel_, notes_));
+  record_.fields[kFollowedField] = absl::StrCat(last_write);
+  return WriteStartRecord(client, record_);
 }
 
 absl::Status MinioConversion::JoinMachines(Store& store) {
@@ -362,24 +372,13 @@ absl::Status MinioConversion::CheckMinioWasIdle(int64_t since) const {
       "MinIO has written to its disks since the conversion began. Stop it, and " + remedy);
 }
 
-// The converter calls the router of an endpoint of its own; the public one does not exist yet.
 absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(Store& store,
                                                                      s3::EndpointOptions endpoint) {
   client::Client& client = store.client();
-  endpoint.http = {.address = "127.0.0.1"};
-  endpoint.website_http.reset();
-  endpoint.domains = endpoint.website_domains = {};
-  endpoint.access_log = endpoint.audit_log = "";
-  endpoint.request_metrics = false;
-  endpoint.lifecycle_interval = kLongerThanAConversion;
-  RETURN_IF_ERROR(RemoveConversionKey(client));
-  ASSIGN_OR_RETURN(
-      const client::AccessKey key,
-      client::AccessKeys(client).Create({.id = kConversionKeyId, .secret = "", .buckets = {}}));
-  ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> own, s3::Endpoint::Start(endpoint, client));
+  ASSIGN_OR_RETURN(const auto own, StartConversionEndpoint(client, std::move(endpoint)));
   s3::importer::ConversionOptions options = {
       .router = &own->router(),
-      .key_id = key.id,
+      .key_id = kConversionKeyId,
       .accept_unconvertible = flags_.skip_unconvertible,
       .consume = flags_.mode == "consume",
       .ignore_etags = flags_.random_etags,

@@ -94,6 +94,7 @@ class MinioConversion {
 
  private:
   bool sees_all_disks() const { return flags_.hosts.empty() || machines_.leads(); }
+  absl::Status FollowLaterRun(client::Client& client, const s3::EndpointOptions& endpoint);
   absl::Status JoinMachines(Store& store);
   // Checks that MinIO has stopped here, and takes its port.
   absl::Status TakeOverFromMinio();

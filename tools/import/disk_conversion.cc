@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "common/base/byte_units.h"
@@ -12,11 +13,15 @@
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/s3/model/auto_encryption.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/transfer/bucket_settings.h"
 #include "gateway/transfer/local_store.h"
 #include "gateway/transfer/setting_requests.h"
 #include "tools/import/disk_identities.h"
 #include "tools/import/disk_import.h"
+#include "tools/import/import_origin.h"
 #include "tools/import/live/difference.h"
 #include "tools/import/skipped_data.h"
 
@@ -91,6 +96,20 @@ bool HasEnabledReplication(const BucketJob& job) {
   return false;
 }
 
+constexpr char kOwnObjectsObjection[] = "it would apply to objects that MinIO lacks";
+
+absl::Status FollowBucketSettings(client::Client& client, BucketJob job) {
+  ASSIGN_OR_RETURN(const bool exists, Buckets(client).HasRecord(job.bucket));
+  if (!exists) return absl::OkStatus();
+  absl::Status prepared = PrepareBucket(job);
+  if (prepared.ok()) CopyRemainingSettings(job, kOwnObjectsObjection);
+  if (!absl::IsFailedPrecondition(prepared)) return prepared;
+  ASSIGN_OR_RETURN(const std::string policy, ReadSetting(job, job.destination, "policy"));
+  if (!policy.empty()) RETURN_IF_ERROR(WriteSetting(job, "policy", Intersection(policy, "")));
+  return absl::FailedPreconditionError(
+      "its settings have changed in both stores, so its policy has lost its Allows");
+}
+
 }  // namespace
 
 absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Cancellation& cancel,
@@ -157,6 +176,31 @@ absl::StatusOr<SpaceNeeds> ForecastConversion(client::Client& client, const Mini
   }
   return import.Forecast(destination.has_value() ? &*destination : nullptr, AdminOf(client, cancel),
                          !resumes_consuming, report);
+}
+
+absl::StatusOr<std::vector<std::string>> FollowRights(client::Client& client,
+                                                      const MinioDisks& disks,
+                                                      const ConversionOptions& options,
+                                                      client::Cancellation& cancel) {
+  ASSIGN_OR_RETURN(const minio::Deployment deployment,
+                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const Supplied origin,
+                   ReadOriginOfImport(client, OriginOfDeployment(deployment.id)));
+  if (origin.empty()) return std::vector<std::string>();
+  DiskImport import{disks, {}, cancel};
+  const auto follow = [&client](BucketJob job, const std::vector<std::string>& /*prefixes*/) {
+    return FollowBucketSettings(client, std::move(job));
+  };
+  import.import_bucket = follow;
+  Report report(/*dry_run=*/false);
+  LocalStore destination(*options.router, options.key_id, import.options.retries, cancel);
+  RETURN_IF_ERROR(import.Run(destination, AdminOf(client, cancel), report));
+  if (cancel.cancelled()) return absl::CancelledError("interrupted");
+  std::vector<std::string> lines = report.FailureLines();
+  for (const std::string& note : report.NoteLines()) {
+    if (absl::StrContains(note, kOwnObjectsObjection)) lines.push_back(note);
+  }
+  return lines;
 }
 
 absl::StatusOr<StoredRootAccess> ReadRootAccess(const MinioDisks& disks) {

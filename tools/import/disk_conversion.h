@@ -171,6 +171,14 @@ absl::StatusOr<SpaceNeeds> ForecastConversion(client::Client& client, const Mini
                                               bool resumes_consuming, client::Cancellation& cancel,
                                               const OnDiskProgress& progress);
 
+// For a converted store whose MinIO has run again: follows the changes of identities and of the settings of
+// its buckets, as a repeated import does, and copies no object. Uses `router` and `key_id` of the options.
+// Returns what it could not follow. It does nothing for disks of which the store has no record of origin.
+absl::StatusOr<std::vector<std::string>> FollowRights(client::Client& client,
+                                                      const MinioDisks& disks,
+                                                      const ConversionOptions& options,
+                                                      client::Cancellation& cancel);
+
 struct StoredRootAccess {
   absl::StatusOr<bool> allowed;                    // an error if the configuration is unreadable
   std::vector<std::string> service_accounts = {};  // of all users, unless access is allowed

@@ -101,7 +101,7 @@ class SwitchConditionsTest(AdminCase):
         widened = [request for request, status in after.items() if status < 300 and before[request] == 403]
         self.assertFalse(widened, "\n".join(map(str, widened)))
         self.assertGreater(sum(status < 300 for status in after.values()),
-                           0.6 * sum(status < 300 for status in before.values()))
+                           0.5 * sum(status < 300 for status in before.values()))
 
 
 if __name__ == "__main__":

@@ -145,8 +145,21 @@ class SwitchTest(MinioCase):
         self.run_minio(*command)
         self.assertEqual(versions(self.client()), stored)
         self.client().put_object(Bucket="site", Key="meanwhile", Body=b"late")
+        self.call("mc", "admin", "user", "disable", "m", "analyst")
+        self.call("mc", "anonymous", "set", "none", "m/site/public")
+        revoked = self.rights()
+        self.assertNotEqual(revoked, rights)
         self.stop()
-        self.assertRegex(self.run_ballastd(*command), r"is NOT in this store.*import --from-disks \S+.*brings back")
+        for _ in range(2):
+            greeting = self.run_ballastd(*command)
+            self.assertRegex(greeting, r"is NOT in this store.*import --from-disks \S+.*brings back")
+            changed = {request for request, result in self.rights().items() if result != revoked[request]}
+            self.assertEqual({request for request in changed if "auditor" not in request and "draft" not in request},
+                             set())
+            self.assertEqual(outcome(self.client(KEYS["auditor"]).get_object, Bucket="site", Key="public/page"),
+                             "InvalidAccessKeyId")
+            self.assertEqual(outcome(self.client().get_object, Bucket="site", Key="draft"), "NoSuchKey")
+            self.stop()
 
 
 @needs("minio")
