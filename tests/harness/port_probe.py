@@ -23,12 +23,13 @@ OPTIONS = [("grpc.enable_http_proxy", 0), ("grpc.ssl_target_name_override", "bal
 HEALTH = "/grpc.health.v1.Health/Check"
 # A machine that joins has no certificate yet. It learns the public one of the authority, and needs a token for more.
 FOR_NEWCOMERS = {"/ballast.v1.Cluster/GetAuthority": {"OK", "UNIMPLEMENTED", "UNAVAILABLE"},
-                 "/ballast.v1.Cluster/Enroll": {"INVALID_ARGUMENT", "UNIMPLEMENTED", "UNAVAILABLE", "FAILED_PRECONDITION"}}
+                 "/ballast.v1.Cluster/Enroll": {"INVALID_ARGUMENT", "UNIMPLEMENTED", "UNAVAILABLE",
+                                                "FAILED_PRECONDITION"}}
 UNKNOWN_KEY = [("ballast-access-key", "unknown")]
 
 
 def call(channel, path, metadata=(), attempts=1):
-    """The name of the status code. A server closes anonymous connections that have sent much, so it may be asked again."""
+    """The name of the status code. It asks again if the server closes an anonymous connection that has sent much."""
     for _ in range(attempts):
         try:
             list(channel.unary_stream(path)(b"", metadata=metadata, timeout=SECONDS, wait_for_ready=attempts > 1))

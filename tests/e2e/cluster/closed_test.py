@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""However a program is started, no socket of it serves a caller without credentials: neither another machine nor another
-user. The sockets come from the kernel, and the methods from the proto files."""
+"""However a program is started, no socket of it serves a caller without credentials: neither another machine nor
+another user. The sockets come from the kernel, and the methods from the proto files."""
 
 import collections
 import functools
@@ -80,7 +80,8 @@ class ClosedTest(MachinesCase):
             return operator.output(*prefix, "ballast", *arguments, **options)
 
         def state():
-            return [ballast("--json", *command) for command in (["ls", "--long"], ["key", "list"], ["credentials", "list"])]
+            return [ballast("--json", *command)
+                    for command in (["ls", "--long"], ["key", "list"], ["credentials", "list"])]
         ballast("put", "-", f"{BUCKET}/{SECRET}", stdin=SECRET)
         before = state()
         cluster_id = json.loads(ballast("--json", "status"))["cluster_id"]
@@ -148,7 +149,8 @@ class ClosedTest(MachinesCase):
         start_separate_programs([a, b, c])
         self.assert_closed([b], c, {"rpc": 3, "unix": 1}, a.disks[0] / "shardctl/security/ca.pem")
         d.output("chunkserver", "format", "--folder", "chunks", "--cluster-id", a.query("status")["cluster_id"])
-        refused = d.run("chunkserver", "run", "--folder", "chunks", "--shardctl", a.address, "--listen", f"{d.host}:7600")
+        refused = d.run("chunkserver", "run", "--folder", "chunks", "--shardctl", a.address,
+                        "--listen", f"{d.host}:7600")
         self.assertEqual(refused.returncode, 2)
         self.assertIn("ballast credentials --role node", refused.stderr)
         a.output("ballast", "--cluster", a.address, "credentials", "--out", self.scratch / "of_client")

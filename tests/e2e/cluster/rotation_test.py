@@ -160,7 +160,8 @@ class JoinedTest(RotationCase):
                          {ACCESS_KEY, "later", "hook", "far", "sso"})
         for name, text in sealed.items():
             self.assertIsNone(keys.unseal_record(self.old_key, name, text), name)
-            self.assertIn(b"option" if name in origins else b"secret-of-", keys.unseal_record(new_key, name, text), name)
+            self.assertIn(b"option" if name in origins else b"secret-of-",
+                          keys.unseal_record(new_key, name, text), name)
         self.assertEqual(a.query("encryption", "status")["master_key"]["source"], "key_file")
         put_encrypted(b, "after")
         self.assertEqual([read(c, "before"), read(c, "after")], ["before", "after"])

@@ -76,12 +76,14 @@ class SurvivorTest(DiskCase):
         (self.second / "security/elsewhere").symlink_to(self.first / "security")
         kept = (self.second / "kept.key").read_bytes()
         files = [self.enterContext(open(self.second / name, "rb"))
-                 for name in ("security/key.pem", "security/administrator.pem", "metadata-backups/ballast-000001.backup")]
+                 for name in ("security/key.pem", "security/administrator.pem",
+                              "metadata-backups/ballast-000001.backup")]
         server_id = json.loads(self.ask("explain", self.second, "--json"))["server"]["server_id"]
         self.call("ballast", "disk", "remove", "--force", self.second)
         self.assertFalse({"security", "metadata-backups"} & set(os.listdir(self.second)))
         self.assertEqual([set(file.read()) for file in files], [{0}] * 3)
-        self.assertEqual([(self.second / "kept.key").read_bytes(), security_files(self.first)["sealing.key"]], [kept] * 2)
+        self.assertEqual([(self.second / "kept.key").read_bytes(), security_files(self.first)["sealing.key"]],
+                         [kept] * 2)
         self.call("ballast", "disk", "undrain", server_id)
         self.assert_second_survives()
 
