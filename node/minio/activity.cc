@@ -80,6 +80,13 @@ bool NamesDisk(const std::string& process, const std::string& word, const std::s
   });
 }
 
+// 0 for a missing file.
+int64_t ModifiedUnixNs(const std::string& path) {
+  struct stat info = {};
+  return stat(path.c_str(), &info) == 0 ? absl::ToUnixNanos(absl::TimeFromTimespec(info.st_mtim))
+                                        : 0;
+}
+
 }  // namespace
 
 absl::Status CheckNoMinioRuns(const std::vector<std::string>& disks) {
@@ -102,11 +109,27 @@ absl::Status CheckNoMinioRuns(const std::vector<std::string>& disks) {
 // MinIO writes every file in this directory first, and then renames it.
 int64_t LastMinioWrite(const std::vector<std::string>& disks) {
   int64_t last = 0;
+  for (const std::string& disk : disks)
+    last =
+        std::max(last, ModifiedUnixNs(JoinPath(JoinPath(disk, backup::kMinioSystemName), "tmp")));
+  return last;
+}
+
+int64_t LastChangeOfMinioRights(const std::vector<std::string>& disks) {
+  int64_t last = 0;
   for (const std::string& disk : disks) {
-    struct stat info = {};
-    if (stat(JoinPath(JoinPath(disk, backup::kMinioSystemName), "tmp").c_str(), &info) != 0)
-      continue;
-    last = std::max(last, absl::ToUnixNanos(absl::TimeFromTimespec(info.st_mtim)));
+    const std::filesystem::path system = JoinPath(disk, backup::kMinioSystemName);
+    std::error_code error;
+    for (const char* kind : {"users", "groups", "policies", "policydb", "service-accounts"}) {
+      const std::filesystem::path directory = system / "config/iam" / kind;
+      last = std::max(last, ModifiedUnixNs(directory));
+      for (std::filesystem::recursive_directory_iterator it(directory, error), end; it != end;
+           it.increment(error))
+        last = std::max(last, ModifiedUnixNs(it->path()));
+    }
+    for (std::filesystem::directory_iterator it(system / "buckets", error), end; it != end;
+         it.increment(error))
+      last = std::max(last, ModifiedUnixNs(it->path() / ".metadata.bin"));
   }
   return last;
 }

@@ -17,5 +17,7 @@ absl::Status CheckNoMinioRuns(const std::vector<std::string>& disks);
 
 // When a MinIO last started on one of `disks` or wrote to it, in nanoseconds of Unix time; 0: not known.
 int64_t LastMinioWrite(const std::vector<std::string>& disks);
+// The same for its last change of an identity, a policy or a bucket's settings.
+int64_t LastChangeOfMinioRights(const std::vector<std::string>& disks);
 
 }  // namespace ballast::standalone

@@ -152,12 +152,19 @@ absl::Status MinioConversion::FollowLaterRun(client::Client& client,
                                              const s3::EndpointOptions& endpoint) {
   const int64_t last_write = LastMinioWrite(source_.paths);
   int64_t converted = 0;
-  if (flags_.mode == "ignore" || !flags_.hosts.empty() || !record_.Field(kConsumedField).empty() ||
+  if (flags_.mode == "ignore" || !record_.Field(kConsumedField).empty() ||
       !absl::SimpleAtoi(record_.Field(kLastWriteField), &converted) || last_write <= converted ||
       record_.Field(kFollowedField) == absl::StrCat(last_write)) {
     return absl::OkStatus();
   }
-  RETURN_IF_ERROR(FollowRightsOfMinio(client, source_, endpoint, cancel_, notes_));
+  const bool is_distributed = !flags_.hosts.empty();
+  const absl::Status followed =
+      is_distributed ? absl::UnimplementedError("that needs all its machines")
+                     : FollowRightsOfMinio(client, source_, endpoint, cancel_, notes_);
+  if (!followed.ok()) {
+    if (LastChangeOfMinioRights(source_.paths) <= converted) return absl::OkStatus();
+    return RefuseEarlierRights(followed, ImportAdvice(source_.paths, is_distributed));
+  }
   record_.fields[kFollowedField] = absl::StrCat(last_write);
   return WriteStartRecord(client, record_);
 }

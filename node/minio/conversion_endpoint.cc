@@ -36,14 +36,20 @@ absl::Status FollowRightsOfMinio(client::Client& client, const s3::importer::Min
   const auto problems = s3::importer::FollowRights(
       client, disks, {.router = &own->router(), .key_id = kConversionKeyId}, cancel);
   RETURN_IF_ERROR(RemoveConversionKey(client));
-  if (!problems.ok()) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "MinIO has run since the conversion, and what it has revoked cannot be read (",
-        problems.status().message(), "); to serve the earlier rights, add --minio-data ignore"));
-  }
+  RETURN_IF_ERROR(problems.status());
   for (const std::string& problem : *problems)
     notes.push_back("a change in MinIO was NOT applied: " + problem);
   return absl::OkStatus();
+}
+
+absl::Status RefuseEarlierRights(const absl::Status& failure, const std::string& import_advice) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("MinIO has changed users or buckets since the conversion, and this start cannot "
+                   "follow that (",
+                   failure.message(),
+                   "). Add --minio-data ignore for as long as you keep MinIO's files. The store "
+                   "has the earlier rights until you ",
+                   import_advice));
 }
 
 }  // namespace ballast::standalone

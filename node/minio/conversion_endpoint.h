@@ -24,9 +24,11 @@ absl::StatusOr<std::unique_ptr<s3::Endpoint>> StartConversionEndpoint(client::Cl
                                                                       s3::EndpointOptions options);
 absl::Status RemoveConversionKey(client::Client& client);
 
-// As s3::importer::FollowRights, whose result goes to `notes`. FAILED_PRECONDITION names the remedy.
+// As s3::importer::FollowRights, whose result goes to `notes`.
 absl::Status FollowRightsOfMinio(client::Client& client, const s3::importer::MinioDisks& disks,
                                  const s3::EndpointOptions& endpoint, client::Cancellation& cancel,
                                  std::vector<std::string>& notes);
+// FAILED_PRECONDITION for a start that could not do that.
+absl::Status RefuseEarlierRights(const absl::Status& failure, const std::string& import_advice);
 
 }  // namespace ballast::standalone

@@ -186,7 +186,8 @@ absl::StatusOr<std::vector<std::string>> FollowRights(client::Client& client,
                    minio::OpenDeployment(disks.paths, disks.files));
   ASSIGN_OR_RETURN(const Supplied origin,
                    ReadOriginOfImport(client, OriginOfDeployment(deployment.id)));
-  if (origin.empty()) return std::vector<std::string>();
+  if (origin.empty())
+    return absl::NotFoundError("the store has no record of what it took from these disks");
   DiskImport import{disks, {}, cancel};
   const auto follow = [&client](BucketJob job, const std::vector<std::string>& /*prefixes*/) {
     return FollowBucketSettings(client, std::move(job));

@@ -173,7 +173,7 @@ absl::StatusOr<SpaceNeeds> ForecastConversion(client::Client& client, const Mini
 
 // For a converted store whose MinIO has run again: follows the changes of identities and of the settings of
 // its buckets, as a repeated import does, and copies no object. Uses `router` and `key_id` of the options.
-// Returns what it could not follow. It does nothing for disks of which the store has no record of origin.
+// Returns what it could not follow. NOT_FOUND: the store has no record of origin for these disks.
 absl::StatusOr<std::vector<std::string>> FollowRights(client::Client& client,
                                                       const MinioDisks& disks,
                                                       const ConversionOptions& options,

@@ -160,6 +160,24 @@ class DistributedTest(machines_case.MachinesCase):
         self.client(first).put_object(Bucket="files", Key="new", Body=b"new")
         self.assert_serves({"new": b"new"})
 
+    def test_a_return_does_not_serve_rights_that_minio_has_changed(self):
+        first, *_ = self.build("r", [1] * 4, "http://r{1...4}/run/minio/disk1")
+        for number, disk in enumerate(self.disks, 1):
+            subprocess.run(["tar", "--no-same-owner", "--strip-components=1", "-C", disk, "-xf",
+                            Path(__file__).parent / "fixtures/disks.tar.xz", f"four{number}"], check=True)
+        self.launch(self.hosts)
+        for host in self.hosts:
+            host.wait_serving()
+        for changed, flags, serves in (("tmp", (), True), ("config/iam/users/alice/identity.json", (), False),
+                                       ("tmp", ("--minio-data", "ignore"), True)):
+            first.kill()
+            (first.disks[0] / ".minio.sys" / changed).touch()
+            self.launch([first], *flags)
+            if serves:
+                first.wait_serving()
+            else:
+                self.wait_for_log(first, "MinIO has changed users or buckets since the conversion")
+
     def test_a_new_cluster_has_the_parity_of_minios_variable(self):
         first, *_ = self.build("p", [2, 2, 2], "http://p{1...3}/run/minio/disk{1...2}")
         self.launch(self.hosts, MINIO_DEFAULT_BUCKETS="files", MINIO_STORAGE_CLASS_STANDARD="EC:3")
