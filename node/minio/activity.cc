@@ -109,9 +109,10 @@ absl::Status CheckNoMinioRuns(const std::vector<std::string>& disks) {
 // MinIO writes every file in this directory first, and then renames it.
 int64_t LastMinioWrite(const std::vector<std::string>& disks) {
   int64_t last = 0;
-  for (const std::string& disk : disks)
-    last =
-        std::max(last, ModifiedUnixNs(JoinPath(JoinPath(disk, backup::kMinioSystemName), "tmp")));
+  for (const std::string& disk : disks) {
+    const std::string system = JoinPath(disk, backup::kMinioSystemName);
+    last = std::max(last, ModifiedUnixNs(JoinPath(system, "tmp")));
+  }
   return last;
 }
 
