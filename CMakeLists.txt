@@ -27,7 +27,6 @@ include(cmake/dependencies.cmake)
 include(cmake/targets.cmake)
 include(cmake/protobuf.cmake)
 include(cmake/precompiled.cmake)
-include(cmake/moved_headers.cmake)
 enable_testing()
 
 add_subdirectory(protos)

@@ -7,7 +7,7 @@
 
 #include "client/admin/maintenance_client.h"
 #include "client/chunk/chunk_transport.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/master/master_api.h"
 #include "client/master/shardctl_source.h"
 #include "client/object/object_reader.h"

@@ -7,6 +7,7 @@ set(BALLAST_C_WARNINGS -Wall -Wextra -Wshadow)
 
 add_library(ballast_flags INTERFACE)
 target_include_directories(ballast_flags INTERFACE ${CMAKE_SOURCE_DIR})
+target_include_directories(ballast_flags SYSTEM INTERFACE ${CMAKE_BINARY_DIR}/gen)
 target_compile_options(ballast_flags INTERFACE
   $<$<COMPILE_LANGUAGE:CXX>:${BALLAST_WARNINGS}> $<$<COMPILE_LANGUAGE:C>:${BALLAST_C_WARNINGS}>
   $<$<BOOL:${BALLAST_WERROR}>:-Werror> -fno-omit-frame-pointer)

@@ -14,7 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/admin/redundancy.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/env/file_system.h"
 #include "common/types/erasure_profile.h"
 #include "node/cluster/master_host.h"

@@ -49,7 +49,7 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/ballast)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/Ballast)
 install(TARGETS ballast_client EXPORT BallastTargets INCLUDES DESTINATION ${headers})
-install(DIRECTORY ../client ../protos ${CMAKE_BINARY_DIR}/gen/client ${CMAKE_BINARY_DIR}/gen/protos DESTINATION ${headers}
+install(DIRECTORY ../client ../protos ${CMAKE_BINARY_DIR}/gen/protos DESTINATION ${headers}
   FILES_MATCHING PATTERN "*.h" PATTERN "*.proto" PATTERN secure.h EXCLUDE PATTERN verbs.h EXCLUDE PATTERN cli EXCLUDE
   PATTERN node EXCLUDE PATTERN python EXCLUDE)
 install(DIRECTORY ../common/base ../common/env ../common/routing ../common/rpc ../common/security ../common/types

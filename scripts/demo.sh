@@ -22,7 +22,7 @@ demo_compare() {
 # Until a chunk server is dead and every chunk has all its copies again.
 demo_heal() {
   local seconds=0
-  until "$BALLAST" servers | grep -q dead && "$BALLAST" fsck >/dev/null; do
+  until "$BALLAST" disk list | grep -q dead && "$BALLAST" fsck >/dev/null; do
     [ "$seconds" -lt 600 ] || die "demo: not healed within ten minutes"
     sleep 1
     seconds=$((seconds + 1))
@@ -32,7 +32,7 @@ demo_heal() {
 
 # "57 62" if all five servers are alive and no two are further apart than that; else fails.
 demo_span() {
-  "$BALLAST" servers --json | "$PYTHON" -c '
+  "$BALLAST" disk list --json | "$PYTHON" -c '
 import json, sys
 used = [s["utilization_pct"] for s in json.load(sys.stdin) if s["liveness"] == "alive"]
 if len(used) < 5 or max(used) - min(used) > 12:
@@ -49,7 +49,7 @@ demo_level() {
     "$BALLAST" rebalance run || true
     sleep 1
   done
-  "$BALLAST" servers
+  "$BALLAST" disk list
   say "all five are between ${span% *} and ${span#* } % full"
 }
 
@@ -111,7 +111,7 @@ run_demo() {
 
   say "starting 3 shard controllers, 3 masters and 4 chunk servers of 400 MiB each in $DEMO/cluster"
   start_cluster "$DEMO/cluster" --masters 3 --servers 4 --capacity 400MiB --any-ports
-  "$BALLAST" servers
+  "$BALLAST" disk list
 
   : >"$DEMO/stored"
   head -c 100M /dev/urandom >"$DEMO/large.bin"

@@ -1,6 +1,3 @@
-if(BALLAST_GRPC AND NOT BALLAST_SANITIZE)
-  add_subdirectory(compatibility)
-endif()
 add_subdirectory(support)
 add_subdirectory(unit)
 add_subdirectory(sim)

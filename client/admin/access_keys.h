@@ -11,7 +11,7 @@
 #include "absl/strings/string_view.h"
 #include "client/admin/record_cache.h"
 #include "client/admin/sealing_keys.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/master/recent_values.h"
 #include "common/env/clock.h"
 

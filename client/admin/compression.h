@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 namespace ballast::client {
 

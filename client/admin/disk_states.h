@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/types/server_place.h"
 
 // Combines what the registry, a leader and each ballastd know about data directories. Pure.

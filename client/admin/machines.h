@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "client/client_parts.h"
+#include "client/client.h"
 
 // Which machines a cluster has, and what runs where. Pure.
 

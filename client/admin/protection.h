@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "protos/protection.pb.h"
 
 // Setting how data is protected, and following the conversion to it (docs/operations/erasure.md).

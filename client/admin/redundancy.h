@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/admin/maintenance_client.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::client {

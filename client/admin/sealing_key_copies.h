@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "protos/findings.pb.h"
 
 // Which sealing keys the operator has copied off the store's disks (docs/internals/formats/security_directory.md).

@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 // A session is valid only in the epoch in which it was issued, and each restore begins another.
 

@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 namespace ballast::client {
 

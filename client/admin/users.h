@@ -10,7 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/types/rate_limits.h"
 
 namespace ballast::client {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "protos/findings.pb.h"
 
 // Which nodes wrap their sealing key (docs/internals/formats/start_records.md#wrapping_key).

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 // Changing how many copies objects have. `replicas` is 1..5, or 0: follow the cluster's
 // default_replicas from now on.

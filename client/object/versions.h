@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/master/metadata_client.h"
 
 namespace ballast::client {

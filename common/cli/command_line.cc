@@ -328,13 +328,6 @@ void CommandLine::Section(const std::string& heading, std::vector<std::string> v
   state_->root.sections.emplace_back(heading, std::move(verbs));
 }
 
-void CommandLine::IgnoreEnvironment() {
-  for (const std::unique_ptr<FlagSet>& set : state_->sets) {
-    for (cli::Flag& flag : set->verb_->flags) flag.environment.clear();
-    for (cli::Flag& flag : set->verb_->positionals) flag.environment.clear();
-  }
-}
-
 CommandLine::Outcome CommandLine::Parse(const std::vector<std::string>& arguments) {
   Parser parser(&state_->root);
   Outcome outcome;

@@ -95,9 +95,6 @@ class CommandLine {
   // Lists these verbs in --help under "Subcommands for HEADING".
   void Section(const std::string& heading, std::vector<std::string> verbs);
 
-  // The flags declared so far take no value from environment variables.
-  void IgnoreEnvironment();
-
   struct Outcome {
     bool proceed = false;  // false: print `text` (to stderr if exit_code is not 0) and exit
     int exit_code = 0;

@@ -1,8 +1,8 @@
 # The server of the web console. Its pages are in /console.
 
-# Logins, the older route for commands, links and headers. Pure.
+# Logins, roles, links and headers. Pure.
 ballast_library(s3_console_rules
-  SOURCES commands.cc cookies.cc login_table.cc object_headers.cc share_link.cc
+  SOURCES cookies.cc login_table.cc object_headers.cc roles.cc share_link.cc
   DEPS admin_messages s3_http s3_policy)
 
 if(BALLAST_GRPC)

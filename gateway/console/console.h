@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/cli/command_line.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/endpoint_flags.h"

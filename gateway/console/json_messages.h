@@ -6,7 +6,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "gateway/console/commands.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/http/s3_error.h"
@@ -18,14 +17,7 @@ namespace ballast::s3::console {
 absl::StatusOr<nlohmann::json> ReadJsonObject(const Request& request);
 // Empty if it is absent or null.
 absl::StatusOr<std::string> StringField(const nlohmann::json& object, const char* name);
-absl::StatusOr<CommandRequest> ParseCommandRequest(const nlohmann::json& object);
 
-struct CommandOutput {
-  std::string lines;  // of JSON
-  std::string notes;
-  bool failed = false;  // although it has a result
-};
-absl::Status SendCommandOutput(const CommandOutput& output, Response& response);
 absl::Status SendJson(const nlohmann::json& body, Response& response);
 // Returns the error's code and status. Sends nothing if the response has begun.
 S3Error SendJsonError(const absl::Status& status, Response& response);

@@ -6,7 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/console/logins.h"
 #include "gateway/s3/api/rights.h"
 #include "gateway/s3/http/request.h"

@@ -9,7 +9,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/printable.h"
@@ -18,14 +17,12 @@
 #include "common/env/clock.h"
 #include "common/metrics/exposition.h"
 #include "common/security/crypto.h"
-#include "gateway/admin/command_json.h"
 #include "gateway/admin/http_api.h"
-#include "gateway/admin/message_json.h"
-#include "gateway/console/commands.h"
 #include "gateway/console/json_messages.h"
 #include "gateway/console/local_clients.h"
 #include "gateway/console/object_headers.h"
 #include "gateway/console/pages.h"
+#include "gateway/console/roles.h"
 #include "gateway/console/share_link.h"
 #include "gateway/s3/ldap/directory.h"
 #include "gateway/s3/model/errors.h"
@@ -163,8 +160,7 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   absl::string_view method = route;
   const bool is_admin_call = absl::ConsumePrefix(&method, "POST /api/admin/");
   const bool for_status = is_admin_call || route == "GET /api/session" ||
-                          route == "GET /api/traffic" || route == "POST /api/command" ||
-                          route == "POST /api/logout";
+                          route == "GET /api/traffic" || route == "POST /api/logout";
   ASSIGN_OR_RETURN(exchange.visitor, logins_.Find(request, for_status));
   if (!IsRead(request) &&
       !security::SecretsEqual(request.Get(kCsrfHeader), exchange.visitor.login.csrf)) {
@@ -174,7 +170,6 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   if (route == "GET /api/session") return SendSession(exchange);
   if (route == "GET /api/traffic") return HandleTraffic(exchange);
   if (is_admin_call) return HandleAdmin(exchange, method);
-  if (route == "POST /api/command") return HandleCommand(exchange);
   if (route == "POST /api/share") return HandleShare(exchange);
   if (route != "POST /api/logout") return absl::NotFoundError("there is no such route");
   exchange.operation = "ConsoleLogout";
@@ -328,42 +323,6 @@ absl::Status Routes::HandleAdmin(Exchange& exchange, absl::string_view name) {
   ASSIGN_OR_RETURN(const std::string body, admin::ReadRequestBody(exchange.request));
   ASSIGN_OR_RETURN(const admin::Requester requester, RequesterFor(method, exchange));
   return admin::ServeJsonCall(admin_, method, requester, body, exchange.response);
-}
-
-absl::Status Routes::HandleCommand(Exchange& exchange) {
-  ASSIGN_OR_RETURN(const nlohmann::json body, ReadJsonObject(exchange.request));
-  ASSIGN_OR_RETURN(const CommandRequest wanted, ParseCommandRequest(body));
-  ASSIGN_OR_RETURN(const std::string input, StringField(body, "input"));
-  ASSIGN_OR_RETURN(const CommandPlan plan, PlanCommand(wanted, input));
-  ASSIGN_OR_RETURN(admin::Requester requester, RequesterFor(plan.method, exchange));
-  std::vector<std::string> words = wanted.arguments;
-  for (const auto& [name, values] : wanted.flags) {
-    words.push_back(
-        absl::StrCat("--", name, values.empty() ? "" : "=", absl::StrJoin(values, ",")));
-  }
-  requester.detail = absl::StrJoin(words, " ");
-
-  const auto read = [&plan](admin::Message& request) {
-    return admin::FromJson(nlohmann::json::parse(plan.request), admin::UnknownFields::kReject,
-                           request);
-  };
-  CommandOutput output;
-  const auto collect = [&](const admin::Message& response) -> absl::Status {
-    if (const std::string lines = admin::CommandJson(response, plan.omitted); !lines.empty())
-      absl::StrAppend(&output.lines, lines, "\n");
-    for (const std::string& warning : admin::WarningsOf(response)) {
-      absl::StrAppend(&output.notes, "ballast: ", PrintableText(warning), "\n");
-      output.failed |= plan.method.name() == "ListMigrations";
-    }
-    if (plan.method.name() != "GetStatus") return absl::OkStatus();
-    const auto& status = static_cast<const api::GetStatusResponse&>(response);
-    return status.has_outage() ? admin::FromError(status.outage()) : absl::OkStatus();
-  };
-  const absl::Status status = admin_.Run(plan.method, requester, read, nullptr, collect);
-  if (output.lines.empty()) RETURN_IF_ERROR(status);
-  absl::StrAppend(&output.notes, status.message());
-  output.failed |= !status.ok();
-  return SendCommandOutput(output, exchange.response);
 }
 
 absl::Status Routes::HandleTraffic(Exchange& exchange) {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/admin/service.h"
 #include "gateway/console/logins.h"
 #include "gateway/console/openid_logins.h"
@@ -36,7 +36,6 @@ class Routes {
   absl::Status HandleShare(Exchange& exchange);
   absl::StatusOr<admin::Requester> RequesterFor(const admin::Method& method, Exchange& exchange);
   absl::Status HandleAdmin(Exchange& exchange, absl::string_view name);
-  absl::Status HandleCommand(Exchange& exchange);
   absl::Status HandleTraffic(Exchange& exchange);
   absl::Status HandleMetrics(Exchange& exchange) const;
   absl::Status SendSession(Exchange& exchange) const;

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/byte_units.h"
 #include "common/env/clock.h"
 #include "common/types/history.h"

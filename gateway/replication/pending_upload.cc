@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/feature_level.h"

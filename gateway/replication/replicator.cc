@@ -16,7 +16,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/env/periodic_job.h"

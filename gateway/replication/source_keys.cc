@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/status_macros.h"
 #include "common/types/history.h"
 #include "common/types/ids.h"

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "client/admin/records.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/status_macros.h"
 #include "gateway/replication/check/check_records.h"
 #include "gateway/replication/check/copy_comparison.h"

@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/steady_time.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"

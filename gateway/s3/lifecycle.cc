@@ -9,7 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/object/uploads.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"

@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/env/periodic_job.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/expiry_clock.h"

@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/env/periodic_job.h"
 #include "gateway/s3/oidc/provider.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/s3/admission/admission.h"
 #include "gateway/s3/admission/rate_limiter.h"
 #include "gateway/s3/api/encryption.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/admin/access_keys.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/env/periodic_job.h"
 #include "common/rpc/trust_agent.h"
 #include "node/cluster/supervisor.h"

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/master/group_leader.h"
 #include "common/base/steady_time.h"
 #include "node/cluster/cluster_plan.h"

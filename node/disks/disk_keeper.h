@@ -12,7 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/env/periodic_job.h"
 #include "common/metrics/source.h"
 #include "common/mirror/mirror.h"

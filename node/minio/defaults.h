@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/cli/command_line.h"
 #include "node/minio/variables.h"
 #include "node/options.h"

@@ -3,7 +3,7 @@
 
 #include "absl/algorithm/container.h"
 #include "client/admin/records.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock_sync.h"

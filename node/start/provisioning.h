@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/admin/access_keys.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 // The access key and the buckets that ballastd's options ask for. Both functions run at every start,
 // write only what differs, and never remove anything. An option that an earlier start had too gives

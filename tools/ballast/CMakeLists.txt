@@ -23,7 +23,7 @@ if(BALLAST_GRPC)
   ballast_library(client_admin
     SOURCES connection/cluster_admin.cc connection/endpoint_admin.cc connection/endpoint_settings.cc
             machines/disk_verbs.cc machines/member_verbs.cc machines/may_stop_verb.cc machines/node_verbs.cc machines/secure.cc
-            machines/rotate_keys.cc machines/security_verbs.cc released.cc machines/hold_verb.cc machines/sealing_key_verbs.cc
+            machines/rotate_keys.cc machines/security_verbs.cc machines/hold_verb.cc machines/sealing_key_verbs.cc
     ALONE s3/restore_verb.cc
     DEPS admin_methods client client_cli common_disk_arguments copy_restore s3_import)
   ballast_library(s3_admin
@@ -37,7 +37,6 @@ if(BALLAST_GRPC)
     SOURCES objects/endpoint_client.cc objects/endpoint_listing.cc objects/endpoint_objects.cc objects/view_urls.cc
             objects/encrypting_path.cc objects/service_client.cc
     DEPS client_cli s3_endpoint s3_import)
-  ballast_library(cli_runner SOURCES command_runner.cc DEPS s3_admin)
   ballast_library(cli_buckets
     SOURCES buckets/bucket_client.cc buckets/document_verbs.cc buckets/setting_verbs.cc
     DEPS apply_cli cli_bucket_documents s3_admin)

@@ -125,8 +125,8 @@ CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verb
       .Footer(kExamples);
   Verbs verbs(line, options);
   for (const auto add : {AddObjectVerbs, AddServerVerbs, AddHealthVerb, AddGroupVerbs,
-                         AddRebalanceVerbs, AddDrainVerbs, AddCheckVerbs, AddSettingsVerb,
-                         AddProtectionVerb, AddSpaceVerb, AddPoolVerbs, AddKeyVerbs}) {
+                         AddRebalanceVerbs, AddCheckVerbs, AddSettingsVerb, AddProtectionVerb,
+                         AddSpaceVerb, AddPoolVerbs, AddKeyVerbs}) {
     add(verbs);
   }
   add_verbs(verbs);

@@ -57,10 +57,10 @@ struct CliOptions {
   bool long_form = false;
   bool null = false;  // names with a NUL byte behind each
 
-  // drain, undrain, servers remove; fsck --purge: one
+  // disk drain, undrain and remove; fsck --purge: one
   std::vector<std::string> servers;
-  bool force = false;         // servers remove, group join
-  bool with_removed = false;  // servers
+  bool force = false;         // disk remove, group join
+  bool with_removed = false;  // disk list
   std::string purge;
   bool deep = false;         // fsck
   uint32_t moves_shown = 0;  // rebalance plan

@@ -11,14 +11,6 @@
 #include "gateway/admin/command_json.h"
 
 namespace ballast::client {
-namespace {
-
-thread_local CapturedOutput* captured_output = nullptr;
-
-}  // namespace
-
-CapturedOutput::CapturedOutput() { captured_output = this; }
-CapturedOutput::~CapturedOutput() { captured_output = nullptr; }
 
 void Command::CheckResponseType(const admin::Message& request, const admin::Message& response) {
   CHECK(admin::Method::Of(request).descriptor().output_type() == response.GetDescriptor())
@@ -38,23 +30,13 @@ absl::Status Command::CallInto(const admin::Message& request, admin::Message& re
 bool Command::notes_wanted() const { return !options.quiet && ::isatty(STDERR_FILENO) != 0; }
 
 absl::Status PrintBytes(absl::string_view bytes) {
-  if (captured_output != nullptr) {
-    absl::StrAppend(&captured_output->output, bytes);
-    return absl::OkStatus();
-  }
   const int error = WriteAll(STDOUT_FILENO, bytes);
   return error == 0 ? absl::OkStatus() : WriteError("standard output", error);
 }
 
 absl::Status Print(absl::string_view text) { return PrintBytes(PrintableLines(text)); }
 
-void Complain(absl::string_view text) {
-  if (captured_output != nullptr) {
-    captured_output->errors += PrintableLines(text);
-  } else {
-    WriteAll(STDERR_FILENO, PrintableLines(text));
-  }
-}
+void Complain(absl::string_view text) { WriteAll(STDERR_FILENO, PrintableLines(text)); }
 
 void Note(absl::string_view text) {
   Complain(absl::StrCat("ballast: ", PrintableText(text), "\n"));

@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/master/metadata_client.h"
 #include "client/public/cancellation.h"
 #include "common/base/status_macros.h"
@@ -52,7 +52,6 @@ struct Command {
   std::optional<v1::AsOf> as_of = std::nullopt;
   std::optional<int> exit_code = std::nullopt;  // instead of the usual ones
   std::shared_ptr<ObjectPath> objects = nullptr;
-  std::optional<std::string> input = std::nullopt;  // replaces standard input for `policy set`
 
   bool notes_wanted() const;
   CallControl control() const { return {&cancel, std::nullopt}; }
@@ -77,17 +76,6 @@ struct Command {
 
   absl::Status CallInto(const admin::Message& request, admin::Message& response);
   static void CheckResponseType(const admin::Message& request, const admin::Message& response);
-};
-
-// While it exists, it receives what its thread would print with the functions below.
-struct CapturedOutput {
-  CapturedOutput();
-  ~CapturedOutput();
-  CapturedOutput(const CapturedOutput&) = delete;
-  CapturedOutput& operator=(const CapturedOutput&) = delete;
-
-  std::string output;
-  std::string errors;
 };
 
 // To standard output, byte for byte.

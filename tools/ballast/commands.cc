@@ -32,7 +32,6 @@
 #include "tools/ballast/command.h"
 #include "tools/ballast/connection/admin_clients.h"
 #include "tools/ballast/connection/endpoint_settings.h"
-#include "tools/ballast/ignored_variables.h"
 #include "tools/ballast/objects/encrypting_path.h"
 #include "tools/ballast/objects/endpoint_objects.h"
 #include "tools/ballast/objects/s3_names.h"
@@ -156,7 +155,6 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
 int RunCommand(const CliParse& parse, Cancellation& cancel) {
   CliOptions options = parse.options;
   Command command{options, cancel, nullptr, CheckHealth, LacksRoom};
-  WarnOfIgnoredVariables(options.verb);
   absl::Status status = Run(parse, options, command);
   if (!options.offline && options.address.empty() && command.client == nullptr &&
       command.endpoint == nullptr && status.code() == absl::StatusCode::kUnavailable &&

@@ -80,8 +80,6 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   verbs.Section("tuning", {"settings", "rebalance", "repair", "free", "clock"});
   verbs.Section("groups of masters, shards and routing",
                 {"group", "shards", "shard", "migrations", "member", "pool"});
-  verbs.Section("disks and machines, by their older names",
-                {"servers", "drain", "undrain", "node", "invite"});
 }
 
 }  // namespace

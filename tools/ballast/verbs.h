@@ -44,7 +44,6 @@ class Verbs {
   void Section(const std::string& heading, std::vector<std::string> names) {
     line_.Section(heading, std::move(names));
   }
-  void IgnoreEnvironment() { line_.IgnoreEnvironment(); }
 
   CliOptions& options;
 
@@ -58,7 +57,6 @@ void AddServerVerbs(Verbs& verbs);
 void AddHealthVerb(Verbs& verbs);
 void AddGroupVerbs(Verbs& verbs);
 void AddRebalanceVerbs(Verbs& verbs);
-void AddDrainVerbs(Verbs& verbs);
 void AddCheckVerbs(Verbs& verbs);
 void AddSettingsVerb(Verbs& verbs);
 void AddProtectionVerb(Verbs& verbs);

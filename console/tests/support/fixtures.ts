@@ -13,7 +13,7 @@ interface TestFixtures {
   startStore: (options?: StoreOptions) => Promise<Store>;
 }
 
-/** Every test fails on a CSP violation, an uncaught error, a JavaScript dialog, or a request to another origin or to /api/command. */
+/** Every test fails on a CSP violation, an uncaught error, a JavaScript dialog, or a request to another origin. */
 export const test = base.extend<TestFixtures, { store: Store }>({
   /** Shared by all tests, which therefore use their own names for buckets and users. */
   store: [
@@ -56,7 +56,6 @@ export const test = base.extend<TestFixtures, { store: Store }>({
     page.on("request", (request) => {
       const url = new URL(request.url());
       if (request.isNavigationRequest() && page.url() === "about:blank") return;
-      if (url.pathname.endsWith("/api/command")) problems.push("request to /api/command");
       if (url.protocol !== "data:" && url.origin !== new URL(page.url()).origin) problems.push(`request to ${url}`);
     });
     await use(page);

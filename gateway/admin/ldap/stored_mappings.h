@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/admin/ldap/entries.h"
 
 // The record of the mappings, as entries. Failure: that of s3::ldap::ChangeMappings.

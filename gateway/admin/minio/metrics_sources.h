@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/metrics/samples.h"
 
 // Measurements that MinIO's metrics need besides those of the process. None examines objects. Only

@@ -5,7 +5,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "gateway/admin/standby/entries.h"
 #include "protos/admin_standby.pb.h"

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/json/cluster_backend.h"
 #include "gateway/json/remote/heartbeat_relay.h"
 #include "gateway/json/remote/server_pool.h"

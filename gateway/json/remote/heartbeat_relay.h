@@ -14,7 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/public/cancellation.h"
 #include "common/base/byte_units.h"
 #include "common/rpc/channel_pool.h"

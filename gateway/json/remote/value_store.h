@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 namespace ballast::gateway {
 

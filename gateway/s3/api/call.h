@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/types/buckets.h"
 #include "common/types/unbucketed.h"
 #include "gateway/s3/admission/admission.h"

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/s3/api/arguments.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/crypto/cipher.h"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/s3/ldap/mappings.h"
 #include "gateway/s3/ldap/person.h"
 #include "gateway/s3/ldap/settings.h"

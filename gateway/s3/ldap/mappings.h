@@ -7,7 +7,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 // The named policies of the directory's users and groups. They are one record, so that a user in
 // hundreds of groups costs one read. Thread-safe. Failure: the client's, and DATA_LOSS.

@@ -3,7 +3,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/s3/ldap/lookup.h"
 #include "gateway/s3/ldap/person.h"
 #include "gateway/s3/ldap/settings.h"

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/key_files.h"
 

@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/master/recent_values.h"
 #include "gateway/s3/model/bucket.h"
 #include "gateway/s3/model/lifecycle_rules.h"

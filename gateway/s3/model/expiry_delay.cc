@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/records.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/status_macros.h"
 #include "common/types/downtime.h"
 #include "gateway/s3/model/lifecycle_rules.h"

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/steady_time.h"
 #include "gateway/s3/crypto/envelope.h"
 #include "gateway/s3/crypto/key_ring.h"

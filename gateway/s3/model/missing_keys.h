@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::s3 {

@@ -6,7 +6,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/admin/findings.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 // Counts the objects that buckets had before they got default encryption
 // (docs/s3/encryption.md#unencrypted-objects). After an upgrade, it also gives the masters these defaults.

@@ -11,7 +11,7 @@
 #include "absl/synchronization/mutex.h"
 #include "client/admin/records.h"
 #include "client/admin/write_fence.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/standby_role.h"

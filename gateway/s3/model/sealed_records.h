@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "client/admin/sealing_keys.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 namespace ballast::s3 {
 

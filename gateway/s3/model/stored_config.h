@@ -8,7 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/s3/model/minio_config.h"
 
 // The record of the stored configuration (docs/internals/formats/configuration.md). Thread-safe.

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/master/metadata_client.h"
 #include "protos/events.pb.h"
 

@@ -11,7 +11,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/base/steady_time.h"
 #include "gateway/s3/model/broker_sender.h"
 #include "gateway/s3/model/minio_config.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/types/ids.h"
 #include "gateway/s3/notify/broker_pool.h"
 #include "protos/events.pb.h"

@@ -13,7 +13,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "common/env/periodic_job.h"
 #include "gateway/s3/model/webhooks.h"
 #include "gateway/s3/notify/broker_pool.h"

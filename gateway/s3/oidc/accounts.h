@@ -12,7 +12,7 @@
 #include "absl/time/time.h"
 #include "client/admin/access_keys.h"
 #include "client/admin/users.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/s3/auth/sessions.h"
 #include "gateway/s3/oidc/identity.h"
 

@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "client/admin/sealing_keys.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/s3/oidc/provider.h"
 
 namespace ballast::s3::oidc {

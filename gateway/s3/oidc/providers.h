@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/admin/record_cache.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/master/recent_values.h"
 #include "gateway/s3/oidc/identity.h"
 #include "gateway/s3/oidc/provider_store.h"

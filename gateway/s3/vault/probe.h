@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "gateway/s3/vault/settings.h"
 
 namespace ballast::s3::vault {

@@ -7,7 +7,6 @@
 
 #include "absl/synchronization/notification.h"
 #include "client/chunk/chunk_upload.h"
-#include "client/chunk/released_writes.h"
 #include "client/outcome.h"
 #include "common/base/status_macros.h"
 #include "common/env/socket_stream.h"
@@ -471,7 +470,6 @@ TEST_F(BulkTransportTest, OneChunkGoesToServersOfEitherKindSideBySide) {
                       .write_own_chunk = write_own,
                       .bulk_transport = true});
   client::ChunkWriteRequest request = RequestFor(1, port.location());
-  EXPECT_FALSE(client::WriteInProcess(write_own, request).has_value());
   request.chain = {port.location(), own.location(), older.location()};
   request.chain[1].set_address("127.0.0.1:0");  // the network cannot reach it
   ASSERT_OK(io.WriteChunk(request, client::StringChunkSource("")));

@@ -11,6 +11,3 @@ ballast_test(gateway_remote_test LABEL integration
 ballast_test(gateway_chunk_adopter_test LABEL integration
   SOURCES chunk_adopter_test.cc
   DEPS gateway_backends test_support)
-ballast_test(cli_released_test LABEL integration
-  SOURCES cli_released_test.cc
-  DEPS cli_runner gateway_backends s3_console_rules test_support)

@@ -35,12 +35,6 @@ ballast_test(s3_http_test LABEL unit
   DEPS s3_http)
 if(BALLAST_GRPC)
   ballast_test(s3_console_pages_test LABEL integration SOURCES s3/console_pages_test.cc DEPS s3_console)
-  # Every released include path that has moved still compiles.
-  list(TRANSFORM moved_headers REPLACE "^([^ ]+) .*" "#include \"\\1\"\n" OUTPUT_VARIABLE includes)
-  string(JOIN "" includes ${includes})
-  file(GENERATE OUTPUT moved_headers.cc CONTENT "${includes}")
-  add_library(moved_headers_check OBJECT ${CMAKE_CURRENT_BINARY_DIR}/moved_headers.cc)
-  target_link_libraries(moved_headers_check PRIVATE ballast_flags gateway_backends s3_endpoint_flags)
 endif()
 ballast_test(s3_import_test LABEL unit
   SOURCES s3/import_documents_test.cc s3/import_plan_test.cc

@@ -16,7 +16,6 @@
 #include "protos/shardctl_service.pb.h"
 #include "tools/ballast/cli_options.h"
 #include "tools/ballast/command.h"
-#include "tools/ballast/ignored_variables.h"
 #include "tools/ballast/output/text_output.h"
 #include "tools/ballast/verbs.h"
 
@@ -180,7 +179,10 @@ void AddSettingsVerb(Verbs& verbs) {
           .Footer("Example for a cluster with one chunk server: ballast settings --min-replicas 1");
   for (size_t i = 0; i < texts->size(); ++i) {
     flags.String(kSettings[i].flag, &(*texts)[i], kSettings[i].help);
-    if (IgnoresVariable("settings", kSettings[i].flag) || kSettings[i].kind == Kind::kGroupCount) {
+    // Left over in a shell, these variables would make a query delete data or copies of it.
+    const absl::string_view flag = kSettings[i].flag;
+    if (flag == "--default-replicas" || flag == "--draft-expiry" || flag == "--grace" ||
+        kSettings[i].kind == Kind::kGroupCount) {
       flags.Environment("");
     }
   }

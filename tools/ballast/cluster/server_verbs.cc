@@ -30,7 +30,7 @@
 #include "tools/ballast/output/text_output.h"
 #include "tools/ballast/verbs.h"
 
-// status, servers, free, drain, undrain.
+// status, free, and disk list, drain, undrain and remove.
 
 namespace ballast::client {
 namespace {
@@ -140,40 +140,6 @@ absl::Status SetState(Command& command, const char* outcome) {
   return PrintEither(command, changed, text);
 }
 
-void AddDrainPair(Verbs& verbs, const std::string& prefix, const std::string& what) {
-  const auto wait = std::make_shared<bool>(false);
-  const auto drain = [wait](Command& command) {
-    RETURN_IF_ERROR(SetState<api::DrainServersRequest>(
-        command, "draining; 'ballast status' shows how far it is"));
-    return *wait ? AwaitDrains(command) : absl::OkStatus();
-  };
-  verbs
-      .Add(prefix + "drain",
-           absl::StrCat("Move all chunks off ", what, " and stop placing new ones on them"), drain)
-      .Positionals("SERVER", &verbs.options.servers, "Server ids, names or addresses")
-      .Bool("--wait", wait.get(), "Wait until all drains are done")
-      .Environment("")
-      .Footer(absl::StrCat("Examples: ballast ", prefix, "drain 10.0.0.5:7600, ballast ", prefix,
-                           "drain node2:/srv/disk1"));
-  verbs
-      .Add(prefix + "undrain", absl::StrCat("Return drained or removed ", what, " to service"),
-           [](Command& command) { return SetState<api::UndrainServersRequest>(command, "active"); })
-      .Positionals("SERVER", &verbs.options.servers, "Server ids, names or addresses")
-      .Footer(absl::StrCat("Example: ballast ", prefix, "undrain 10.0.0.5:7600"));
-}
-
-absl::Status CheckServers(const std::string& action, CliOptions* options) {
-  if (action.empty()) {
-    return options->force ? Misuse("--force requires 'servers remove'") : absl::OkStatus();
-  }
-  if (action != "remove") {
-    return Misuse(absl::StrCat("servers: '", action, "' is not a valid action; expected 'remove'"));
-  }
-  options->verb = "servers remove";
-  return options->servers.empty() ? Misuse("servers remove: specify at least one server")
-                                  : absl::OkStatus();
-}
-
 }  // namespace
 
 void AddServerVerbs(Verbs& verbs) {
@@ -191,29 +157,6 @@ void AddServerVerbs(Verbs& verbs) {
       .Footer(
           "Without --check, the exit status is 1 only if a group or the controllers have no "
           "leader.\nExample: ballast status --check || echo 'the store needs attention'");
-  const auto action = std::make_shared<std::string>();
-  verbs
-      .Add(
-          "servers", "List the chunk servers, or remove servers permanently",
-          [](Command& command) {
-            return command.options.verb == "servers" ? RunServers(command)
-                                                     : RunServersRemove(command);
-          },
-          [&options, action](const std::set<std::string>&) {
-            return CheckServers(*action, &options);
-          })
-      .Positional("ACTION", action.get(), "remove (optional)", false)
-      .Positionals("SERVER", &options.servers, "Ids, names or addresses of the servers to remove",
-                   false)
-      .Bool("--removed", &options.with_removed, "Include removed servers")
-      .Bool("--force", &options.force,
-            "Remove the servers even if data is lost, and list the affected objects")
-      .Environment("")
-      .Footer(
-          "If a replaced disk and its successor have the same name, the replaced one is removed.\n"
-          "A server is not removed while it holds the last copy of a chunk. To bring a removed "
-          "server back with its data, run 'ballast disk undrain ID'; to bring it back empty, "
-          "format its directory again.");
   const auto reclaim = std::make_shared<api::ReclaimSpaceRequest>();
   verbs
       .Add(
@@ -233,13 +176,26 @@ void AddServerVerbs(Verbs& verbs) {
       .Environment("");
 }
 
-void AddDrainVerbs(Verbs& verbs) { AddDrainPair(verbs, "", "chunk servers"); }
-
 void AddDiskStateVerbs(Verbs& verbs) {
   verbs.Add("disk list", "List the disks of all machines", RunServers)
       .Bool("--removed", &verbs.options.with_removed, "Include removed disks")
       .Footer("Example: ballast disk list");
-  AddDrainPair(verbs, "disk ", "disks");
+  const auto wait = std::make_shared<bool>(false);
+  const auto drain = [wait](Command& command) {
+    RETURN_IF_ERROR(SetState<api::DrainServersRequest>(
+        command, "draining; 'ballast status' shows how far it is"));
+    return *wait ? AwaitDrains(command) : absl::OkStatus();
+  };
+  verbs.Add("disk drain", "Move all chunks off disks and stop placing new ones on them", drain)
+      .Positionals("SERVER", &verbs.options.servers, "Server ids, names or addresses")
+      .Bool("--wait", wait.get(), "Wait until all drains are done")
+      .Environment("")
+      .Footer("Examples: ballast disk drain 10.0.0.5:7600, ballast disk drain node2:/srv/disk1");
+  verbs
+      .Add("disk undrain", "Return drained or removed disks to service",
+           [](Command& command) { return SetState<api::UndrainServersRequest>(command, "active"); })
+      .Positionals("SERVER", &verbs.options.servers, "Server ids, names or addresses")
+      .Footer("Example: ballast disk undrain 10.0.0.5:7600");
   verbs.Add("disk remove", "Remove drained or failed disks permanently", RunServersRemove)
       .Positionals("SERVER", &verbs.options.servers,
                    "Ids, names or addresses, as shown by 'disk list'")
@@ -248,7 +204,9 @@ void AddDiskStateVerbs(Verbs& verbs) {
       .Environment("")
       .Footer(
           "If a replaced disk and its successor have the same name, the replaced one is "
-          "removed.\nExample: ballast disk remove node2:/srv/disk1");
+          "removed.\nA disk is not removed while it holds the last copy of a chunk. To bring a "
+          "removed disk back with its data, run 'ballast disk undrain ID'; to bring it back empty, "
+          "format its directory again.\nExample: ballast disk remove node2:/srv/disk1");
 }
 
 }  // namespace ballast::client

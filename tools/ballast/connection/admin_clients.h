@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "gateway/admin/methods/call.h"
-#include "tools/ballast/command.h"
-
 #include <memory>
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gateway/admin/contract.h"
+#include "tools/ballast/command.h"
 
 namespace ballast::client {
 
@@ -17,16 +15,6 @@ namespace ballast::client {
 // reads, and everything in a cluster where no server offers the service, runs in this process. `patience` is
 // how long the controllers may be without a leader.
 std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command, absl::Duration patience);
-
-// For running the service's code in this process, with the command's client.
-inline admin::Call CallOf(Command& command) {
-  return {*command.client, command.cancel, command.options.timeout, command.options.cluster};
-}
-
-// A program written for release 0.3 gives a command only a client.
-inline void EnsureAdmin(Command& command) {
-  if (command.admin == nullptr) command.admin = MakeClusterAdmin(command, command.options.timeout);
-}
 
 // For a command with an endpoint. `patience` is how long it may be unreachable.
 std::shared_ptr<AdminClient> MakeEndpointAdmin(Command& command, absl::Duration patience);

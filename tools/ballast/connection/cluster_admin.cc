@@ -76,7 +76,8 @@ class ClusterAdmin final : public AdminClient {
   };
 
   absl::Status RunHere(const admin::Message& request, admin::Emit emit) {
-    admin::Call call = CallOf(command_);
+    admin::Call call{*command_.client, command_.cancel, command_.options.timeout,
+                     command_.options.cluster};
     call.obtain_credentials = [this] {
       return GetProcessSecurity().dials_tls
                  ? absl::OkStatus()

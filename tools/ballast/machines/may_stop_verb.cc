@@ -83,18 +83,18 @@ absl::Status RunMayStop(Command& command, const MayStopFlags& flags) {
 
 }  // namespace
 
-void AddMayStopVerb(Verbs& verbs, const std::string& heading) {
+void AddMayStopVerb(Verbs& verbs) {
   const auto flags = std::make_shared<MayStopFlags>();
   verbs
-      .Add(heading + " may-stop", "Check that reads and writes would continue without a machine",
+      .Add("machine may-stop", "Check that reads and writes would continue without a machine",
            [flags](Command& command) { return RunMayStop(command, *flags); })
       .Positional("NODE", &flags->node, "Name or id (default: the machine that runs this command)",
                   /*required=*/false)
       .Bool("--wait", &flags->wait, "Wait until it may stop; without --timeout, indefinitely")
       .Environment("")
-      .Footer(absl::StrCat("Exits with status 0 only if it may stop. Check and stop one machine at "
-                           "a time.\nExample: ballast ",
-                           heading, " may-stop --wait"));
+      .Footer(
+          "Exits with status 0 only if it may stop. Check and stop one machine at a "
+          "time.\nExample: ballast machine may-stop --wait");
 }
 
 }  // namespace ballast::client

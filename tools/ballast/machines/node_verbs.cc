@@ -129,11 +129,14 @@ absl::Status RunNodeRemove(Command& command, const std::string& what) {
                 "keys; if someone else may read them, run 'ballast secure --rotate'\n"));
 }
 
-void AddInvite(Verbs& verbs, const std::string& name) {
+}  // namespace
+
+void AddNodeVerbs(Verbs& verbs) {
+  verbs.Add("machine", "List, add and remove the machines of a cluster of ballastd");
   const auto flags = std::make_shared<InviteFlags>();
   verbs
       .Add(
-          name, "Print the command that adds a machine to the cluster",
+          "machine add", "Print the command that adds a machine to the cluster",
           [flags](Command& command) { return RunInvite(command, *flags); },
           [flags](const std::set<std::string>&) {
             return admin::InvitationLifetime(InviteRequestOf(*flags)).status();
@@ -146,44 +149,28 @@ void AddInvite(Verbs& verbs, const std::string& name) {
       .Environment("")
       .Footer(
           "On a single-machine store, the first invitation enables mutual TLS and opens the "
-          "cluster ports to the network, without downtime.\nExample: ballast " +
-          name);
-}
-
-void AddListAndRemove(Verbs& verbs, const std::string& heading) {
+          "cluster ports to the network, without downtime.\nExample: ballast machine add");
   const auto all = std::make_shared<bool>(false);
   verbs
-      .Add(heading + " list", "List the machines, their state and their votes",
+      .Add("machine list", "List the machines, their state and their votes",
            [all](Command& command) { return RunNodeList(command, *all); })
       .Bool("--all", all.get(), "Include removed nodes")
       .Environment("")
-      .Footer(absl::StrCat("Example: ballast ", heading, " list"));
+      .Footer("Example: ballast machine list");
   const auto what = std::make_shared<std::string>();
   verbs
-      .Add(heading + " remove", "Move a machine's data and votes to the others, and lock it out",
+      .Add("machine remove", "Move a machine's data and votes to the others, and lock it out",
            [what](Command& command) { return RunNodeRemove(command, *what); })
-      .Positional("NODE", what.get(), absl::StrCat("Name or id, as shown by '", heading, " list'"))
+      .Positional("NODE", what.get(), "Name or id, as shown by 'machine list'")
       .Bool("--force", &verbs.options.force,
             "Do not wait for its data to move, even if some is lost")
       .Environment("")
       .Bool("--no-wait", &verbs.options.no_wait, "Return at once; the removal continues")
       .Environment("")
       .Footer(
-          absl::StrCat("The node may be running or dead. This cannot be undone.\nExample: ballast ",
-                       heading, " remove storage2"));
-}
-
-}  // namespace
-
-void AddNodeVerbs(Verbs& verbs) {
-  verbs.Add("machine", "List, add and remove the machines of a cluster of ballastd");
-  AddInvite(verbs, "machine add");
-  AddListAndRemove(verbs, "machine");
-  AddMayStopVerb(verbs, "machine");
-  AddInvite(verbs, "invite");
-  verbs.Add("node", "List and remove the machines of a cluster of ballastd");
-  AddListAndRemove(verbs, "node");
-  AddMayStopVerb(verbs, "node");
+          "The node may be running or dead. This cannot be undone.\nExample: ballast machine "
+          "remove storage2");
+  AddMayStopVerb(verbs);
 }
 
 }  // namespace ballast::client

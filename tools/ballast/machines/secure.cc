@@ -14,7 +14,6 @@
 #include "gateway/admin/views.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/shardctl_service.pb.h"
-#include "tools/ballast/connection/admin_clients.h"
 
 namespace ballast::client {
 namespace {
@@ -46,7 +45,6 @@ std::string AuthorityName(const std::string& authority) {
 }  // namespace
 
 absl::Status SecureCluster(Command& command, const SecureOptions& options) {
-  EnsureAdmin(command);
   if (!options.out.empty()) {
     RETURN_IF_ERROR(CallSecure(command, options, api::SecureRequest::STOP_ENROLLED));
     RETURN_IF_ERROR(IssueCredentialsInto(command, {.out = options.out,

@@ -8,13 +8,13 @@
 
 namespace ballast::client {
 
-void AddNodeVerbs(Verbs& verbs);      // machine, invite, node
+void AddNodeVerbs(Verbs& verbs);      // machine
 void AddDiskVerbs(Verbs& verbs);      // disk
 void AddHoldVerb(Verbs& verbs);       // hold
 void AddMemberVerbs(Verbs& verbs);    // member
 void AddSecurityVerbs(Verbs& verbs);  // secure, credentials
 
 void AddSealingKeyVerbs(Verbs& verbs);
-void AddMayStopVerb(Verbs& verbs, const std::string& heading);
+void AddMayStopVerb(Verbs& verbs);
 
 }  // namespace ballast::client

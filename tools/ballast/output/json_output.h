@@ -7,7 +7,7 @@
 
 #include "client/admin/access_keys.h"
 #include "client/admin/redundancy.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/object/replica_counts.h"
 #include "google/protobuf/message.h"
 

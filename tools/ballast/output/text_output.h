@@ -9,7 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "client/admin/status_words.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 
 namespace ballast::client {
 

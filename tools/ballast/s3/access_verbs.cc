@@ -162,9 +162,7 @@ Request PolicyRequest(const PolicyHolder& holder) {
 }
 
 absl::Status RunPolicySet(client::Command& command, const PolicyHolder& holder) {
-  ASSIGN_OR_RETURN(const std::string text, holder.file == "-" && command.input.has_value()
-                                               ? *command.input
-                                               : client::ReadPolicyFile(holder.file));
+  ASSIGN_OR_RETURN(const std::string text, client::ReadPolicyFile(holder.file));
   auto request = PolicyRequest<api::SetPolicyRequest>(holder);
   request.set_policy(text);
   ASSIGN_OR_RETURN(const auto changed, command.Call<api::ChangedPolicy>(request));

@@ -12,7 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "client/client_parts.h"
+#include "client/client.h"
 #include "client/master/metadata_client.h"
 #include "client/object/versions.h"
 #include "common/base/byte_units.h"

@@ -11,6 +11,7 @@
 #include "common/base/byte_units.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tools/ballast/verbs.h"
 
 namespace ballast::client {
 namespace {
@@ -20,7 +21,7 @@ using ::testing::HasSubstr;
 using ::testing::Pair;
 
 CliOptions Parsed(const std::vector<std::string>& arguments) {
-  const CliParse parse = ParseCli(arguments);
+  const CliParse parse = ParseCliWith(arguments, AddDiskStateVerbs);
   EXPECT_TRUE(parse.proceed) << parse.text;
   EXPECT_TRUE(parse.run) << "a verb without code";
   return parse.options;
@@ -80,8 +81,8 @@ TEST(CliOptionsTest, FreeTextArrivesAsItWasGiven) {
        }},
       {{"stat", "--", "@"}, [](Options o) { return std::vector{o.key}; }},
       {{"rm", "--", "@", "@"}, keys},
-      {{"drain", "--", "@", "@"}, servers},
-      {{"undrain", "--", "@"}, servers},
+      {{"disk", "drain", "--", "@", "@"}, servers},
+      {{"disk", "undrain", "--", "@"}, servers},
       {{"fsck", "--purge", "@", "--server", "@"},
        [](Options o) {
          return std::vector{o.purge, o.servers[0]};
@@ -312,7 +313,7 @@ TEST(CliOptionsTest, MisuseIsOneLineAndExitStatusTwo) {
       {"status", "--cluster", "nowhere"},
   };
   for (const auto& arguments : cases) {
-    const CliParse parse = ParseCli(arguments);
+    const CliParse parse = ParseCliWith(arguments, AddDiskStateVerbs);
     const std::string shown = ::testing::PrintToString(arguments);
     EXPECT_FALSE(parse.proceed) << shown;
     EXPECT_EQ(parse.exit_code, 2) << shown;

@@ -3,7 +3,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/console/commands.h"
 #include "gateway/console/login_limiter.h"
 #include "gateway/console/login_table.h"
 #include "gateway/console/share_link.h"
@@ -88,23 +87,6 @@ TEST(LoginTableTest, TheKeysOfAnOpenIdUserShareOneLimit) {
   EXPECT_TRUE(table.Find("1", kStart + absl::Hours(1)).has_value());
 }
 
-TEST(ConsoleCommandsTest, ArgumentsAndFlagsBecomeFields) {
-  const auto plan =
-      PlanCommand({"key create", {}, {{"read-only", {}}, {"bucket", {"a", "--help"}}}}, "");
-  ASSERT_TRUE(plan.ok());
-  EXPECT_EQ(plan->method.name(), "CreateKey");
-  EXPECT_EQ(plan->request, R"({"buckets":["a","--help"],"read_only":true})");
-}
-
-TEST(ConsoleCommandsTest, ArgumentsChooseBetweenReadingAndChanging) {
-  EXPECT_EQ(PlanCommand({"bucket quota", {"photos"}}, "")->method.name(), "GetBucket");
-  EXPECT_EQ(PlanCommand({"bucket quota", {"photos", "none"}}, "")->method.name(), "SetQuota");
-  EXPECT_EQ(ErrorOf(PlanCommand({"bucket quota", {"a", "b", "c"}}, "").status()).name,
-            "InvalidRequest");
-  EXPECT_FALSE(PlanCommand({"key create", {}, {{"secret", {"12345678"}}}}, "").ok());
-}
-
-// tests/e2e/console checks the signature against the endpoint.
 TEST(ShareLinkTest, HasTheFormThatBrowsersSendUnchanged) {
   ShareLink link;
   link.s3_url = "https://S3.Example.com:443";

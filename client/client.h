@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// Client, and the classes that it hands out. Released headers include this one, because programs rely
-// on what they have always brought in.
+// Client together with the classes that it hands out, which client/public/client.h only declares.
 
 #include "client/admin/maintenance_client.h"
 #include "client/admin/member_status.h"
