@@ -39,7 +39,7 @@ class CodedBallast(Ballast):
         poll_until(lambda: self.count_disks("alive") == DISKS, TIMEOUT_SECONDS, "all disks are alive")
 
     def count_disks(self, liveness: str) -> int:
-        return sum(server["liveness"] == liveness for server in self.machines[0].query("servers"))
+        return sum(server["liveness"] == liveness for server in self.machines[0].query("disk", "list"))
 
 
 class TlsMinio(Minio):

@@ -52,7 +52,7 @@ class Level:
         return self, bench
 
     def is_known(self, bench):
-        servers = json.loads(bench.cluster.ballast("servers", "--json").stdout)
+        servers = json.loads(bench.cluster.ballast("disk", "list", "--json").stdout)
         return sum(server["used_bytes"] for server in servers) >= 2 * self.objects * OBJECT
 
     def __exit__(self, *_):

@@ -121,7 +121,7 @@ class Round:
         if len(self.store.disks) < 6:  # the others must be able to hold all copies
             self.ballast("disk", "add", self.store.attach_disk(machine).path, machine=machine)
         self.faulted.add(disk)
-        return ["drain", disk.path]
+        return ["disk", "drain", disk.path]
 
     def prepare_disk_add(self):
         disk = self.store.attach_disk(self.spared)

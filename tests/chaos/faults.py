@@ -146,7 +146,7 @@ def drain(chaos, rng):
     """Emptied, and if the masters say that it can be taken away, sometimes taken away. Else back."""
     name = chaos.claim(rng, "chunkserver", away=False)
     server = chaos.cluster.server_id(name)
-    chaos.order("drain", server)
+    chaos.order("disk", "drain", server)
     yield name
     if chaos.drained(server):
         last = chaos.disks.last_copies(name)
@@ -161,7 +161,7 @@ def drain(chaos, rng):
             return
     while True:
         try:
-            chaos.order("undrain", server)
+            chaos.order("disk", "undrain", server)
             return
         except Skip as why:
             yield str(why)

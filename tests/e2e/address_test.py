@@ -82,7 +82,7 @@ class AddressTest(ClusterCase):
 
         try:
             poll_until(is_in_use, 30, "it is in use")
-            self.assertIn(mapped, self.cluster.ballast("servers").stdout)
+            self.assertIn(mapped, self.cluster.ballast("disk", "list").stdout)
         finally:
             server.terminate()
             server.wait()

@@ -39,7 +39,7 @@ class AwayTest(ClusterCase):
             self.cluster.ballast("stat", "here/new")
             self.cluster.ballast("explain", "here/new")
             self.cluster.ballast("rm", "here/new")
-            self.assertEqual(len(json.loads(self.cluster.ballast("servers", "--json").stdout)), 2)
+            self.assertEqual(len(json.loads(self.cluster.ballast("disk", "list", "--json").stdout)), 2)
             status = self.run_ballast("status", "-v")
             self.assertEqual(status.returncode, 1)
             self.assertIn("shardctl  NO ANSWER", status.stdout)

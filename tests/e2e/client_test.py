@@ -239,8 +239,8 @@ class ClientTest(ClusterCase):
         self.assertEqual(status["config_version"], 1)
         self.assertEqual(len(status["servers"]), self.SERVERS)
         self.assertIn(status["cluster_id"], self.done("status", "-v").decode())
-        servers = json.loads(self.done("servers", "--json"))
-        text = self.done("servers").decode()
+        servers = json.loads(self.done("disk", "list", "--json"))
+        text = self.done("disk", "list").decode()
         for server in servers:
             self.assertIn(server["address"], text)
             self.assertEqual(server["liveness"], "alive")

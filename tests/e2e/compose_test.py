@@ -106,7 +106,7 @@ class SeparateProgramsTest(ComposeCase):
 
     def alive(self):
         done = self.engine.docker("exec", self.container("shardctl"), "ballast", "--cluster",
-                                  "127.0.0.1:7400", "--json", "servers", check=False)
+                                  "127.0.0.1:7400", "--json", "disk", "list", check=False)
         servers = json.loads(done.stdout) if done.returncode == 0 else []
         return sum(server["liveness"] == "alive" for server in servers)
 
@@ -121,7 +121,7 @@ class SeparateProgramsTest(ComposeCase):
     # --- what a cluster does -------------------------------------------------------------------
 
     def test_the_servers_lie_in_three_zones_under_their_names(self):
-        servers = json.loads(self.client("ballast", "--json", "servers").stdout)
+        servers = json.loads(self.client("ballast", "--json", "disk", "list").stdout)
         self.assertEqual(sorted(server["address"] for server in servers),
                          [f"chunkserver{n}:7600" for n in range(1, 5)])
         self.assertEqual(len({server["zone"] for server in servers}), 3)
@@ -253,7 +253,7 @@ class IdenticalNodesTest(ComposeCase):
     @classmethod
     def wait_whole(cls):
         def all_vote():
-            done = cls.ballast("node1", "--json", "node", "list")
+            done = cls.ballast("node1", "--json", "machine", "list")
             nodes = {node["name"]: node for node in json.loads(done.stdout)["nodes"]} if done.returncode == 0 else {}
             return sorted(nodes) == cls.SERVICES and has_designed_voters(nodes)
         cls.wait_for(all_vote, "not all nodes are voters")

@@ -72,7 +72,7 @@ class DeletesTest(ClusterCase):
     @functools.cache
     def id_of(self, name):
         address = self.cluster.address(name)
-        return next(s["server_id"] for s in json.loads(self.cluster.ballast("servers", "--json").stdout)
+        return next(s["server_id"] for s in json.loads(self.cluster.ballast("disk", "list", "--json").stdout)
                     if s["address"] == address)
 
     def surplus(self, prefix, harm):
@@ -102,7 +102,7 @@ class DeletesTest(ClusterCase):
                 for name, path in self.holders(chunk).items():
                     if name != drained and drained in self.holders(chunk):
                         harm(path)
-            self.cluster.ballast("drain", self.id_of(drained))
+            self.cluster.ballast("disk", "drain", self.id_of(drained))
             try:
                 self.wait_copies(objects, lambda held, drained=drained: len(held.keys() - {drained}) >= 2,
                                  "the drain")
@@ -111,7 +111,7 @@ class DeletesTest(ClusterCase):
                 self.compare(objects)
             finally:
                 self.cluster.start_process(drained)
-                self.cluster.ballast("undrain", self.id_of(drained))
+                self.cluster.ballast("disk", "undrain", self.id_of(drained))
 
     def test_a_move_takes_its_source_away_only_while_the_others_can_be_read(self):
         for prefix, harm in (("moved-vanished", vanish), ("moved-rotten", rot)):

@@ -21,7 +21,7 @@ class DiskTest(ClusterCase):
     SETTINGS = {"heartbeat-interval": "1s", "default-replicas": "2"}
 
     def servers(self):
-        return json.loads(self.cluster.ballast("servers", "--json").stdout)
+        return json.loads(self.cluster.ballast("disk", "list", "--json").stdout)
 
     def server(self, name):
         address = self.cluster.address(name)

@@ -45,7 +45,7 @@ class FaultCase(ClusterCase):
                                 stderr=subprocess.PIPE)
 
     def servers(self):
-        return json.loads(self.cluster.ballast("servers", "--json").stdout)
+        return json.loads(self.cluster.ballast("disk", "list", "--json").stdout)
 
     def chunk_files(self, name):
         return sorted(p for p in (self.cluster.path(name) / "chunks").rglob("*") if p.is_file())

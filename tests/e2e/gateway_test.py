@@ -376,7 +376,7 @@ class BesideAClusterTest(ClusterCase, GatewayCase):
         return self.cluster.ballast("fsck", check=False).returncode == 0
 
     def listed(self):
-        return json.loads(self.cluster.ballast("servers", "--json").stdout)
+        return json.loads(self.cluster.ballast("disk", "list", "--json").stdout)
 
     def totals(self):
         """How many servers there are and their room; what is used changes by itself."""

@@ -16,7 +16,7 @@ class HealingCase(ClusterCase):
         return self.cluster.ballast(*arguments, check=check).stdout
 
     def servers(self):
-        return json.loads(self.ballast("servers", "--json"))
+        return json.loads(self.ballast("disk", "list", "--json"))
 
     def fsck_is_clean(self):
         return self.cluster.ballast("fsck", check=False).returncode == 0
@@ -80,7 +80,7 @@ class HealingTest(HealingCase):
         self.wait_healed("reports of what was written")
         names = ["chunkserver3", "chunkserver4"]
         ids = [self.id_of(name) for name in names]
-        out = self.ballast("drain", ids[0], self.cluster.address(names[1]))
+        out = self.ballast("disk", "drain", ids[0], self.cluster.address(names[1]))
         self.assertIn("draining", out)
         try:
             poll_until(lambda: all(s["chunk_count"] == 0 for s in self.servers()
@@ -89,7 +89,7 @@ class HealingTest(HealingCase):
                        "the news of it")
             self.compare()
         finally:
-            self.ballast("undrain", *ids)
+            self.ballast("disk", "undrain", *ids)
 
     def test_the_verbs_explain_what_is_there(self):
         self.store("explain", 1)
@@ -111,7 +111,7 @@ class HealingTest(HealingCase):
         self.assertIn("repair", self.ballast("status", "-v"))
 
     def test_wrong_names_are_refused(self):
-        for arguments in (["drain", "nobody"], ["fsck", "--purge", "12"], ["rebalance", "flatten"],
+        for arguments in (["disk", "drain", "nobody"], ["fsck", "--purge", "12"], ["rebalance", "flatten"],
                           ["rebalance", "plan", "--moves", "100000"]):
             done = self.cluster.ballast(*arguments, check=False)
             self.assertNotEqual(done.returncode, 0, arguments)

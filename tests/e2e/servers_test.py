@@ -22,7 +22,7 @@ class ServersCase(ClusterCase):
         return done.stderr
 
     def servers(self, *flags):
-        return json.loads(self.ballast("servers", *flags, "--json"))
+        return json.loads(self.ballast("disk", "list", *flags, "--json"))
 
     def id_of(self, name):
         address = self.cluster.address(name)
@@ -45,20 +45,20 @@ class TwoServersTest(ServersCase):
         self.put("key", data)
         poll_until(lambda: len(self.holders("key")) == 2, SECONDS, "reports of what was written")
         first = self.id_of("chunkserver1")
-        self.ballast("drain", first)
+        self.ballast("disk", "drain", first)
         poll_until(lambda: "cannot end now" in self.ballast("status", "-v"), SECONDS, "the reason")
         self.assertIn("add disks", self.ballast("status", "-v"))
         self.assertNotIn("taken away", self.ballast("status", "-v"))
-        self.assertIn("is alive", self.refusal("servers", "remove", first))
+        self.assertIn("is alive", self.refusal("disk", "remove", first))
         self.cluster.kill_process("chunkserver1")
         self.wait_dead(first)
         self.assertNotIn("taken away", self.ballast("status", "-v"))
         self.assert_same(self.get("key"), data)
         # The other one has the last copy now.
         second = self.id_of("chunkserver2")
-        self.assertIn("last copy", self.refusal("servers", "remove", second))
+        self.assertIn("last copy", self.refusal("disk", "remove", second))
         self.cluster.start_process("chunkserver1")
-        self.ballast("undrain", first)
+        self.ballast("disk", "undrain", first)
         poll_until(lambda: len(self.holders("key")) == 2, SECONDS, "the return")
 
 
@@ -75,13 +75,13 @@ class RemovalTest(ServersCase):
         name = next(n for n in self.cluster.names("chunkserver") if self.id_of(n) == holder)
         self.cluster.kill_process(name)
         self.wait_dead(holder)
-        refusal = self.refusal("servers", "remove", holder)
+        refusal = self.refusal("disk", "remove", holder)
         self.assertIn("last copy", refusal)
         self.assertIn("single", refusal)
         self.assertNotIn("safe", refusal)
         self.assertIn(holder, [s["server_id"] for s in self.servers()])
 
-        removal = self.ballast("servers", "remove", holder, "--force")
+        removal = self.ballast("disk", "remove", holder, "--force")
         self.assertIn("given up: 1 chunk of 1 object", removal)
         self.assertNotIn("erase", removal)
         self.assertNotIn(holder, [s["server_id"] for s in self.servers()])
@@ -90,7 +90,7 @@ class RemovalTest(ServersCase):
         poll_until(lambda: len(self.holders("safe")) == 3, SECONDS, "the repair")
 
         # It comes back with what it has.
-        self.ballast("undrain", holder)
+        self.ballast("disk", "undrain", holder)
         self.cluster.start_process(name)
         poll_until(lambda: self.holders("single") == {holder}, SECONDS, "the return")
         self.assert_same(self.get("single"), data)

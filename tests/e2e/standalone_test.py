@@ -79,7 +79,7 @@ class StandaloneTest(unittest.TestCase):
         self.ballast("put", "-", "large", data=large)
         self.ballast("put", "-", "small", data=small)
         self.assertEqual(self.ballast("ls"), b"large\nsmall\n")
-        self.assertEqual({server["name"] for server in json.loads(self.ballast("servers", "--json"))},
+        self.assertEqual({server["name"] for server in json.loads(self.ballast("disk", "list", "--json"))},
                          set(map(str, self.disks)))
 
         process.kill()
@@ -133,7 +133,7 @@ class StandaloneTest(unittest.TestCase):
         process, _ = self.start(self.disks[0])
 
         def alive():
-            return [one["liveness"] for one in json.loads(self.ballast("servers", "--json"))].count("alive")
+            return [one["liveness"] for one in json.loads(self.ballast("disk", "list", "--json"))].count("alive")
         poll_until(lambda: alive() == 3, 30, "the chunk servers do not come")
         self.ballast("put", "--replicas", "3", "-", "large", data=data)
         self.assertEqual(self.ballast("get", "small", "-"), b"in the masters' log")

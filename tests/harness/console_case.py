@@ -76,11 +76,10 @@ class Page:
     def s3(self, method, target, body=None, headers=None, inline=False):
         return self.send(method, f"/api/s3?target={quote(target, safe='')}" + "&inline=1" * inline, body, headers)
 
-    def command(self, command, *arguments, text=None, **flags):
-        flags = {name.replace("_", "-"): value for name, value in flags.items()}
-        return self.post("/api/command", command=command, arguments=arguments, flags=flags, input=text)
+    def admin(self, method, **request):
+        return self.post(f"/api/admin/{method}", **request)
 
-    def result(self, command, *arguments, **flags):
-        reply = self.command(command, *arguments, **flags)
-        assert reply.status == 200, (command, reply.body)
-        return next(iter(reply.json["output"]), None)
+    def result(self, method, **request):
+        reply = self.admin(method, **request)
+        assert reply.status == 200, (method, reply.body)
+        return reply.json

@@ -125,7 +125,7 @@ class FixtureStore(Cluster):
             digests = {key: digest(Path(files, key.removeprefix(PREFIX)).read_bytes()) for key in keys}
         content = {"objects": [{**self.query("stat", key), "sha256": digests[key]} for key in keys],
                    "settings": self.query("settings"), "pool": self.query("pool", "show", "caches"),
-                   "servers": sorted(server["server_id"] for server in self.query("servers"))}
+                   "servers": sorted(server["server_id"] for server in self.query("disk", "list"))}
         for item in content["objects"]:
             if "layouts" in item:  # bundles form in the background
                 item["layouts"] = sorted({layout.replace("bundle", "replicas") for layout in item["layouts"]})

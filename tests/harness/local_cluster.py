@@ -237,7 +237,7 @@ class Cluster:
 
     def alive_servers(self):
         """How many chunk servers the master counts as alive; -1 if it cannot be asked."""
-        done = self.ballast("servers", "--json", "--timeout", "5s", check=False, timeout=120)
+        done = self.ballast("disk", "list", "--json", "--timeout", "5s", check=False, timeout=120)
         if done.returncode != 0:
             return -1
         return sum(1 for server in json.loads(done.stdout) if server["liveness"] == "alive")

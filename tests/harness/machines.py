@@ -167,19 +167,19 @@ class Machine:
         self.address, self.url = f"{host}:7400", f"http://{host}:9000"
 
     def invite(self, *flags: Word) -> str:
-        """A token, taken from the line that `ballast invite` prints."""
-        line = self.output("ballast", "invite", *flags)
+        """A token, taken from the line that `ballast machine add` prints."""
+        line = self.output("ballast", "machine", "add", *flags)
         if not (match := re.fullmatch(r"ballastd --join (ballast1-\S+) /srv/disk1\n", line)):
-            raise ClusterError(f"{self.name}: ballast invite printed {line!r}")
+            raise ClusterError(f"{self.name}: ballast machine add printed {line!r}")
         return match[1]
 
     def nodes(self) -> dict[str, Any]:
-        """`ballast node list`, by name."""
-        return {node["name"]: node for node in self.query("node", "list")["nodes"]}
+        """`ballast machine list`, by name."""
+        return {node["name"]: node for node in self.query("machine", "list")["nodes"]}
 
     def master_groups(self) -> Any:
         """The groups of masters and their steps in progress."""
-        return self.query("node", "list").get("master_groups") or {}
+        return self.query("machine", "list").get("master_groups") or {}
 
     def leader(self, group: str = "master") -> str | None:
         """The name of the machine that leads the masters, or with "controller" the controllers."""
@@ -224,8 +224,9 @@ def start_separate_programs(machines: list[Machine], left_open: bool = False) ->
                         machine.disks[0] / "shardctl/security")
         run_separate_programs(machine)
     machines[0].output("ballast", "group", "join", "1", *voters(7500).split(","))
-    poll_until(lambda: [server["liveness"] for server in machines[0].query("servers")] == ["alive"] * len(machines),
-               TIMEOUT_SECONDS, "all chunk servers are alive")
+    alive = ["alive"] * len(machines)
+    poll_until(lambda: [server["liveness"] for server in machines[0].query("disk", "list")] == alive, TIMEOUT_SECONDS,
+               "all chunk servers are alive")
 
 
 def leave_open(machine: Machine) -> None:

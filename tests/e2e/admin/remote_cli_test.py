@@ -106,7 +106,7 @@ class RemoteCliTest(AdminCase):
 
     def test_readers_cannot_keep_a_change_out_of_the_audit_log(self):
         self.store_files(self.s3())
-        self.call("ballast", "drain", "disk2")  # cannot end, because its copies have nowhere to go
+        self.call("ballast", "disk", "drain", "disk2")  # cannot end, because its copies have nowhere to go
         caller = self.grpc()
         request = b"\x08\x02"  # TASK_DRAIN
         for stream in [caller.open(admin_methods()["WatchMaintenance"], [request]) for _ in range(64)]:
@@ -116,7 +116,7 @@ class RemoteCliTest(AdminCase):
         self.assertEqual(self.call("ballast", "user", "create", "alice"), "created user alice\n")
         self.assertEqual(self.audited("marker")[-1]["operation"], "ballast user create")
 
-    def test_disk_has_the_subcommands_of_the_older_names(self):
+    def test_a_disk_is_drained_and_removed_through_the_endpoint(self):
         self.call("ballast", "disk", "add", "disk3")
         self.store_files(self.s3())
         self.assertIn("run this on the machine", self.remote("disk add disk4", status=1))

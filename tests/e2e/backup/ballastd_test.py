@@ -217,7 +217,7 @@ class BallastdTest(StoreCase):
         old, new = self.disks, [self.scratch / "new1", self.scratch / "new2"]
         self.disks = old + new
         self.start()
-        self.ballast("drain", *old)
+        self.ballast("disk", "drain", *old)
         poll_until(lambda: not self.chunks(*old), 20, "the old disks are drained")
         self.lose_metadata()
         self.disks = new
@@ -228,7 +228,7 @@ class BallastdTest(StoreCase):
         self.assertEqual(self.keys(), set(self.objects))
         self.put("new")
         self.wait_healthy()
-        self.ballast("servers", "remove", *old)
+        self.ballast("disk", "remove", *old)
         self.kill()
         self.start()
         self.compare()

@@ -89,7 +89,7 @@ class OtherMachinesTest(OtherMachinesCase):
         self.assert_exits([b], 1, "leads a second cluster")  # which must not lock it out again
         self.kill(d)
         b.start("--degraded")
-        self.wait_for("it is a node", lambda: b.run("ballast", "invite").returncode == 0)
+        self.wait_for("it is a node", lambda: b.run("ballast", "machine", "add").returncode == 0)
         self.kill(b)
         self.restore(a)
         a.start("--degraded")
@@ -163,13 +163,13 @@ class LaterMachinesTest(OtherMachinesCase):
         self.kill(a, d)
         for machine in (b, c):
             machine.launch()
-        self.wait_for("the former cluster has a leader", lambda: b.run("ballast", "node", "list").returncode == 0)
+        self.wait_for("the former cluster has a leader", lambda: b.run("ballast", "machine", "list").returncode == 0)
         for flags in ("--join", spent), ("--peers", ",".join(one.address for one in (a, b, c, d))):
             self.kill(d)
             waits = d.log().count("no majority of the voters")
             d.launch(*flags)
             self.wait_for("d waits for its own cluster", lambda n=waits: d.log().count("no majority of the voters") > n)
-            self.assertIn("d", b.output("ballast", "node", "list").split())
+            self.assertIn("d", b.output("ballast", "machine", "list").split())
             self.assertNotIn("ballast status", d.greeting())
         self.kill(b, c)
         a.start("--degraded")
@@ -278,7 +278,7 @@ class FormerMajorityTest(OtherMachinesCase):
             self.kill(b, c)
             for machine in (b, c):
                 machine.launch()
-            self.wait_for("the former cluster leads", lambda: b.run("ballast", "node", "list").returncode == 0)
+            self.wait_for("the former cluster leads", lambda: b.run("ballast", "machine", "list").returncode == 0)
         waits = a.log().count("no majority of the voters")
         a.launch(*peers)
         self.wait_for("a waits for its own cluster",

@@ -29,12 +29,12 @@ class LocalUsersTest(MachinesCase):
         a.wait_serving()
         for secured in (False, True):
             if secured:
-                a.output("ballast", "invite", user=OWNER, env=programs)
+                a.output("ballast", "machine", "add", user=OWNER, env=programs)
             for user in (None, OWNER):
                 data = f"{secured} {user} " * 1000
                 a.output("ballast", "put", "-", "notes", user=user, env=programs, stdin=data)
                 self.assertEqual(a.output("ballast", "get", "notes", "-", user=user, env=programs), data)
-            for command in (["ls"], ["get", "notes", "-"], ["rm", "notes"], ["key", "create"], ["invite"]):
+            for command in (["ls"], ["get", "notes", "-"], ["rm", "notes"], ["key", "create"], ["machine", "add"]):
                 self.assert_refused(a.run("ballast", "--timeout=10s", *command, user=NOBODY, env=programs))
             self.assertEqual(a.output("ballast", "ls"), "notes\n")
 
@@ -138,8 +138,8 @@ class CredentialsTest(MachinesCase):
         data = "stored in a chunk " * 1000
         self.client.output("ballast", "put", "-", "notes", env=credentials, stdin=data)
         self.assertEqual(self.client.output("ballast", "get", "notes", "-", env=credentials), data)
-        for command in (["invite"], ["key", "create"], ["settings", "--grace=1s"], ["node", "remove", "node"],
-                        ["backup", "file"], ["credentials", "--role=administrator", "--out=more"],
+        for command in (["machine", "add"], ["key", "create"], ["settings", "--grace=1s"],
+                        ["machine", "remove", "node"], ["backup", "file"], ["credentials", "--role=administrator", "--out=more"],
                         ["get", KEY_OBJECT, "-"], ["rm", KEY_OBJECT], ["put", "-", KEY_OBJECT]):
             with self.subTest(command):
                 self.assert_refused(self.ballast(credentials, *command))
@@ -149,7 +149,7 @@ class CredentialsTest(MachinesCase):
         credentials = self.issue("operator", "--role", "administrator")
         self.client.output("ballast", "key", "create", "--id", "remote", "--secret", "remote-secret", env=credentials)
         s3_client(self.node, "remote", "remote-secret").head_bucket(Bucket=BUCKET)
-        self.assertIn("ballast1-", self.client.output("ballast", "invite", env=credentials))
+        self.assertIn("ballast1-", self.client.output("ballast", "machine", "add", env=credentials))
 
     def test_revoked_and_expired_credentials_are_refused_and_others_are_not(self):
         expiring = self.issue("expiring", "--valid", "1s")

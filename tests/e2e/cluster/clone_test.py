@@ -67,7 +67,7 @@ class CloneCase(MachinesCase):
         """The addresses of the nodes, by id, and of the chunk servers."""
         a = self.machines["a"]
         return {**{node["id"]: node["address"] for node in a.nodes().values()},
-                **{server["server_id"]: server["address"] for server in a.query("servers")}}
+                **{server["server_id"]: server["address"] for server in a.query("disk", "list")}}
 
     def assert_yields(self, machine, *flags, to):
         machine.launch(*flags)

@@ -139,7 +139,7 @@ class ClosedTest(MachinesCase):
             a.spawn(program, program, "run", "--folder", program)
         a.output("ballast", "group", "join", "1", "127.0.0.1:7500")
         start_s3gateway(a, "--grpc-address", f"{a.host}:7700")
-        self.wait_for("the chunk server is registered", lambda: a.query("servers"))
+        self.wait_for("the chunk server is registered", lambda: a.query("disk", "list"))
         self.assert_closed([a], a, {"rpc": 4, "http": 2, "unix": 1})
         a.output("ballast", "credentials", "--out", "app")
         self.assertEqual(a.output("ballast", "--credentials", "app", "get", f"{BUCKET}/{SECRET}", "-"), SECRET)

@@ -111,7 +111,7 @@ class PeersTest(ErasureCase):
             s3.put_object(Bucket="cache", Key=key, Body=random.Random(key).randbytes(20_000))
         self.kill(c)
         self.wait_for("its disks are dead", lambda: a.query("status"), lambda status: status["redundancy"]["known"] and
-                      sum(server.get("liveness") == "dead" for server in a.query("servers")) == 2)
+                      sum(server.get("liveness") == "dead" for server in a.query("disk", "list")) == 2)
         lost = int(a.query("status")["redundancy"]["objects_unavailable"])
         self.assert_one_line(a.run("ballast", "machine", "remove", c.name), f"parts of {lost} objects")
         self.assert_one_line(a.run("ballast", "machine", "remove", b.name, "--force"), "is needed while")
@@ -136,7 +136,7 @@ class PeersTest(ErasureCase):
     @full_only
     def test_4_the_two_machines_that_remain_get_a_profile_that_survives_either(self) -> None:
         a, b, c = self.named("abc")
-        a.output("ballast", "node", "remove", c.name)
+        a.output("ballast", "machine", "remove", c.name)
         self.wait_for_voters([a, b])
         self.settle(a, "2+2", "survives the loss of machine b, but not of machine a; survives the loss of any 1 disk")
         self.assert_readable(b)

@@ -27,7 +27,7 @@ class GrowthTest(MachinesCase):
     def assert_early_objects_on(self, machines):
         """Waits until each of them has exactly one copy of each object that was written before the first join."""
         def zones_of_copies():
-            zones = {server["server_id"]: server["zone"] for server in machines[0].query("servers")}
+            zones = {server["server_id"]: server["zone"] for server in machines[0].query("disk", "list")}
             return {tuple(sorted(zones.get(replica["server_id"], "") for replica in chunk["replicas"]
                                  if replica["standing"].startswith("counts")))
                     for key in EARLY for chunk in machines[0].query("explain", f"{BUCKET}/{key}")["chunks"]}
@@ -118,7 +118,7 @@ class GrowthTest(MachinesCase):
         d.output(*with_copy)
         for leaving, operator in ((d, a), (e, e)):
             self.load.release(leaving)
-            operator.output("ballast", "node", "remove", leaving.name)
+            operator.output("ballast", "machine", "remove", leaving.name)
             self.assertEqual(leaving.wait_exit(), 2, "systemd would restart it")
             self.assertIn("was removed from its cluster", leaving.log())
             self.assertEqual([path for disk in leaving.disks for path in disk.glob("security/sealing*")], [])
@@ -129,7 +129,7 @@ class GrowthTest(MachinesCase):
         d.launch()
         self.assertEqual(d.wait_exit(), 2)
         self.assertIn("removed", d.log().splitlines()[-1])
-        states = {node["name"]: node["state"] for node in a.query("node", "list", "--all")["nodes"]}
+        states = {node["name"]: node["state"] for node in a.query("machine", "list", "--all")["nodes"]}
         self.assertEqual(states, {"a": "active", "b": "active", "c": "active", "d": "removed", "e": "removed"})
 
     def test_7_original_machines_die_and_are_replaced_under_other_names(self):
@@ -139,7 +139,7 @@ class GrowthTest(MachinesCase):
             self.kill(dead)
             self.load.advance(3)
             members.append(self.join(name, members[0]))
-            members[-1].output("ballast", "node", "remove", dead.name)
+            members[-1].output("ballast", "machine", "remove", dead.name)
             self.wait_for_voters(members)
             self.wait_for_redundancy(members[0])
         self.assert_early_objects_on(members)
@@ -163,10 +163,10 @@ class GrowthTest(MachinesCase):
         members = self.survivors
         leader = self.machines[members[0].leader("controller")]
         members.remove(leader)
-        self.assert_one_line(members[0].run("ballast", "node", "remove", leader.name), "--default-replicas 2")
+        self.assert_one_line(members[0].run("ballast", "machine", "remove", leader.name), "--default-replicas 2")
         members[0].output("ballast", "settings", "--default-replicas=2", "--min-replicas=1")
         self.load.release(leader)
-        members[0].output("ballast", "node", "remove", leader.name)
+        members[0].output("ballast", "machine", "remove", leader.name)
         self.wait_for_voters(members)
         self.assert_early_objects_on(members)
         self.load.verify(members[0])

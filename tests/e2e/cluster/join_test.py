@@ -48,7 +48,7 @@ class JoinTest(MachinesCase):
         a, new = self.named(["a", "new"])
 
         def state():
-            return (contents(new.disks[0]), [node["id"] for node in a.query("node", "list", "--all")["nodes"]],
+            return (contents(new.disks[0]), [node["id"] for node in a.query("machine", "list", "--all")["nodes"]],
                     a.output("ballast", "credentials", "list"))
         before = state()
         self.assert_one_line(new.run("ballastd", "--join", token, *flags, *new.disks, env=env), pattern, status)
@@ -102,7 +102,7 @@ class JoinTest(MachinesCase):
         self.load.advance(30)
         absent = a.nodes()["new"]
         self.assertFalse({absent["controller"], absent["master"]} & {"voter", "leader"}, absent)
-        a.output("ballast", "node", "remove", "new")
+        a.output("ballast", "machine", "remove", "new")
         self.wait_for_voters([a, b])
 
     def test_4_a_join_that_is_interrupted_at_any_step_completes_when_it_is_repeated(self):

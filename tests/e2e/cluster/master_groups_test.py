@@ -43,8 +43,8 @@ class MasterGroupsTest(MachinesCase):
                 if "ballastd" in machine.processes and machine.processes["ballastd"].poll() is None]
 
     def report(self):
-        """`ballast node list` fails during an election, which ends no wait."""
-        done = self.running()[0].run("ballast", "--json", "--timeout=10s", "node", "list")
+        """`ballast machine list` fails during an election, which ends no wait."""
+        done = self.running()[0].run("ballast", "--json", "--timeout=10s", "machine", "list")
         return json.loads(done.stdout)["master_groups"] if done.returncode == 0 else {}
 
     def wait_for_groups(self, count):
@@ -104,7 +104,7 @@ class MasterGroupsTest(MachinesCase):
             self.features.write(first)
         self.add(*(f"m{number}" for number in range(1, 9)))
         self.wait_for_groups(1)
-        self.wait_for("the number is explained", lambda: first.run("ballast", "node", "list").stdout,
+        self.wait_for("the number is explained", lambda: first.run("ballast", "machine", "list").stdout,
                       lambda text: "1 (set to 2): 2 groups need 10 machines, and the cluster has 9" in text)
 
     def test_2_the_tenth_machine_brings_the_second_group(self):
@@ -202,7 +202,7 @@ class MasterGroupsTest(MachinesCase):
             self.features.write(two[0])
             two[0].output("ballast", "backup", self.scratch / "backup")
         name = next(name for name, node in one[0].nodes().items() if node["address"] == one[1].address)
-        one[0].output("ballast", "node", "remove", name)
+        one[0].output("ballast", "machine", "remove", name)
         self.assertEqual(one[1].wait_exit(), 2)
         self.wait_for_groups(1)
         for machine in two:

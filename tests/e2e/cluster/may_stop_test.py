@@ -73,7 +73,7 @@ class MayStopTest(MachinesCase):
         before = count_checks(a)
         self.assertEqual({health(a, MAINTENANCE) for _ in range(40)}, {412})
         self.assertLess(count_checks(a) - before, 30, "a refusal is reused")
-        refused = a.run("ballast", "--json", "node", "may-stop", "c")
+        refused = a.run("ballast", "--json", "machine", "may-stop", "c")
         self.assertEqual((refused.returncode, json.loads(refused.stdout)["may_stop"]), (1, False))
         a.spawn("waiter", "ballast", "machine", "may-stop", "--wait")
         self.wait_for("the command waits", lambda: a.log("waiter"), lambda log: "lose their majority" in log)

@@ -96,8 +96,8 @@ class RecoveryTest(MachinesCase):
             if machine is not survivor:
                 machine.start("--join", survivor.invite())
         self.wait_for_redundancy(survivor)
-        self.assertEqual(len(survivor.query("servers")), sum(len(machine.disks) for machine in self.named("abc")))
-        self.assertNotIn("draining", survivor.output("ballast", "servers"))
+        self.assertEqual(len(survivor.query("disk", "list")), sum(len(machine.disks) for machine in self.named("abc")))
+        self.assertNotIn("draining", survivor.output("ballast", "disk", "list"))
 
 
 @full_only

@@ -57,7 +57,7 @@ class RotationCase(MachinesCase):
                       lambda status: re.search(pattern, status))
 
     def lock_out(self, operator, machine):
-        operator.output("ballast", "node", "remove", machine.name, "--no-wait")
+        operator.output("ballast", "machine", "remove", machine.name, "--no-wait")
         operator.output("ballast", "credentials", "revoke", principal_id(machine))
 
     def report_a_new_key(self, operator, identity):
@@ -132,7 +132,7 @@ class JoinedTest(RotationCase):
         if FULL:
             self.kill_when_it_says(a, "waiting for billing .client.: renew")
         self.assert_one_line(a.run("ballast", "credentials", "--out", "new"), "being rotated")
-        self.assert_one_line(a.run("ballast", "invite"), "being rotated")
+        self.assert_one_line(a.run("ballast", "machine", "add"), "being rotated")
         a.output("ballast", "credentials", "--out", "app")
 
     def test_3_the_keys_of_an_old_disk_are_refused_on_every_port(self):

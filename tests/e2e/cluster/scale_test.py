@@ -81,7 +81,7 @@ class ScaleTest(MachinesCase):
         self.members.remove(machine)
         self.leaving.append(machine)
         self.load.release(machine)
-        self.members[-1].output("ballast", "node", "remove", machine.name, "--no-wait")
+        self.members[-1].output("ballast", "machine", "remove", machine.name, "--no-wait")
 
     def finish_removals(self):
         while self.leaving:
@@ -236,7 +236,7 @@ class ScaleTest(MachinesCase):
     def test_6_a_machine_is_killed_while_it_is_drained(self):
         leaving, logs = self.members[0], Logs(self.machines)
         self.begin_removal(leaving)
-        self.wait_for(f"{leaving} is draining", lambda: self.members[-1].query("servers"), lambda servers: all(
+        self.wait_for(f"{leaving} is draining", lambda: self.members[-1].query("disk", "list"), lambda servers: all(
             server["state"] != "active" for server in servers if server["zone"] == leaving.name))
         self.kill_during("drain", lambda: logs.find("ballastd.node_removed"), leaving_machine=leaving)
         self.finish_removals()

@@ -49,7 +49,7 @@ class SeparateProgramsTest(MachinesCase):
         self.assertIn("ballast secure", operator.output("ballast", "status", "-v"))
         self.wait_for("the check fails", lambda: operator.run("ballast", "status", "--check"),
                       lambda done: done.returncode == 1 and "FAILING" in done.stdout)
-        self.assert_one_line(operator.run("ballast", "invite"), "ballast secure")
+        self.assert_one_line(operator.run("ballast", "machine", "add"), "ballast secure")
         self.assertIn("--out", operator.run("ballast", "secure").stderr)
 
     def test_1b_no_key_is_used_before_a_majority_of_the_controllers_has_it(self):
@@ -99,7 +99,7 @@ class SeparateProgramsTest(MachinesCase):
         d.output("chunkserver", "format", "--folder", d.disks[0], "--cluster-id", a.query("status")["cluster_id"])
         d.spawn("chunkserver", "chunkserver", "run", "--folder", d.disks[0], "--shardctl", a.address,
                 "--listen", f"{d.host}:7600", "--credentials", d.home / "credentials")
-        self.wait_for("four chunk servers are alive", lambda: a.query("servers"),
+        self.wait_for("four chunk servers are alive", lambda: a.query("disk", "list"),
                       lambda servers: [server["liveness"] for server in servers] == ["alive"] * 4)
 
 
@@ -114,7 +114,7 @@ class ClusterAddressTest(MachinesCase):
         b.output("chunkserver", "format", "--folder", b.disks[0] / "chunks", "--shardctl", a.address)
         b.spawn("chunkserver", "chunkserver", "run", "--folder", b.disks[0] / "chunks", "--shardctl", a.address,
                 "--listen", f"{b.host}:7600", "--zone", "b")
-        self.wait_for("both chunk servers are alive", lambda: a.query("servers"),
+        self.wait_for("both chunk servers are alive", lambda: a.query("disk", "list"),
                       lambda servers: [server["liveness"] for server in servers] == ["alive"] * 2)
         self.assertIn("ballast secure", b.output("ballast", "--cluster", a.address, "status", "-v"))
         a.output("ballast", "settings", "--default-replicas=2", "--min-replicas=2")

@@ -140,9 +140,9 @@ class IncompleteSuccessorTest(MachinesCase):
         b.processes["ballastd"].send_signal(signal.SIGCONT)
         self.wait_for("both disks lack it", lambda: a.run("ballast", "status", "-v").stdout,
                       lambda text: all(f"{disk} lacks the sealing keys" in text for disk in b.disks))
-        a.output("ballast", "node", "remove", "--no-wait", "a")
+        a.output("ballast", "machine", "remove", "--no-wait", "a")
         # The supervisor changes the members before it drains.
-        self.wait_for("a is draining", lambda: b.output("ballast", "servers"), lambda text: "drain" in text)
+        self.wait_for("a is draining", lambda: b.output("ballast", "disk", "list"), lambda text: "drain" in text)
         self.assertEqual(b.nodes()["b"]["controller"], "learner")
         for key in keys:
             key.rmdir()

@@ -15,7 +15,7 @@ class MachinesTest(machines_case.MachinesCase):
         return page
 
     def invite(self, inviter, name):
-        token = self.page(inviter).result("invite")["token"]
+        token = self.page(inviter).result("Invite")["token"]
         self.machine(name).start("--join", token)
 
     def test_1_the_first_invitation_secures_the_store_and_adds_a_machine(self):
@@ -29,13 +29,13 @@ class MachinesTest(machines_case.MachinesCase):
         self.invite("two", "four")
         self.wait_for_voters(self.named(["one", "two", "three", "four"]))
         page = self.page("two")
-        self.assertEqual(len(page.result("node list")["nodes"]), 4)
-        key = page.result("key create", read_only=True)
+        self.assertEqual(len(page.result("ListNodes")["nodes"]), 4)
+        key = page.result("CreateKey", read_only=True)
         self.assertIn(key["id"], self.machines["one"].output("ballast", "key", "list"))
-        for command in ("rebalance run", "rebalance stop", "repair all"):
-            page.result(command)
-        self.assertIn("--valid must be", page.command("invite", valid="999h").json["message"])
-        page.result("node remove", "four")
+        for method in ("StartRebalance", "StopRebalance", "RepairAll"):
+            page.result(method)
+        self.assertIn("--valid must be", page.admin("Invite", valid="999h").json["message"])
+        page.result("RemoveNode", node="four")
         self.wait_for_voters(self.named(["one", "two", "three"]))
         self.load.check()
 
@@ -44,10 +44,10 @@ class MachinesTest(machines_case.MachinesCase):
         page = self.page("one")
         self.load.release(*self.machines.values())
         self.kill(*self.named(["two", "three"]))
-        self.wait_for("the status has no leader", lambda: page.command("status").json["failed"])
-        self.assertIn("CODE_NO_LEADER", [finding["code"] for finding in page.result("status")["findings"]])
+        self.wait_for("the status has no leader", lambda: page.admin("GetStatus").json.get("outage"))
+        self.assertIn("CODE_NO_LEADER", [finding["code"] for finding in page.result("GetStatus")["findings"]])
         self.assertEqual(page.send("GET", "/api/session").json["role"], "admin")
-        self.assertEqual(page.command("key create").status, 503)
+        self.assertEqual(page.admin("CreateKey").status, 503)
 
 
 if __name__ == "__main__":

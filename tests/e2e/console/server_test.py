@@ -28,8 +28,8 @@ class ConsoleCase(StoreCase):
         self.assertEqual(page.log_in(key, secret).status, 200)
         return page
 
-    def page_of_new_key(self, admin, **flags):
-        key = admin.result("key create", **flags)
+    def page_of_new_key(self, admin, **request):
+        key = admin.result("CreateKey", **request)
         return self.page(key["id"], key["secret"])
 
 
@@ -62,7 +62,7 @@ class StartTest(ConsoleCase):
         self.console = re.search(r"s3gateway.console.*(http://[\d.:]+)", log.read_text()).group(1)
         page = self.page(*self.key)
         self.assertEqual(page.s3("PUT", "/made").status, 200)
-        self.assertIn("made", json.dumps(page.result("bucket list")))
+        self.assertIn("made", json.dumps(page.result("ListBuckets")))
 
     def test_pages_are_served_with_a_policy_and_revalidated(self):
         self.serve()
@@ -100,7 +100,7 @@ class LoginTest(ConsoleCase):
         self.assertEqual(page.post("/api/logout").status, 200)
         for one in (page, Page(self.console)):
             for reply in (one.send("GET", "/api/session"), one.send("GET", "/api/traffic"), one.s3("GET", "/"),
-                          one.command("status"), one.post("/api/share", bucket="b", key="k", expires_s=1)):
+                          one.admin("GetStatus"), one.post("/api/share", bucket="b", key="k", expires_s=1)):
                 self.assertEqual(reply.status, 401)
 
     def test_failed_logins_are_limited_for_each_address(self):
@@ -117,21 +117,21 @@ class LoginTest(ConsoleCase):
     def test_a_login_ends_with_its_key(self):
         admin = self.serve()
         page = self.page_of_new_key(admin, id="temporary")
-        admin.result("key remove", "temporary")
-        admin.result("key create", id="temporary")
+        admin.result("RemoveKey", id="temporary")
+        admin.result("CreateKey", id="temporary")
         poll_until(lambda: page.s3("GET", "/").status == 401, 10, "the login outlives its key")
 
     def test_a_login_does_not_pass_to_a_later_user_with_the_same_key(self):
         admin = self.serve()
         user = {"name": "alice", "secret": "the-same-secret"}
-        admin.post("/api/admin/CreateUser", **user)
+        admin.result("CreateUser", **user)
         page = self.page(*user.values())
-        admin.post("/api/admin/RemoveUser", name="alice")
-        self.assertEqual(admin.post("/api/admin/CreateUser", **user).status, 200)
+        admin.result("RemoveUser", name="alice")
+        admin.result("CreateUser", **user)
         self.assertEqual(page.s3("GET", "/").status, 401)
 
     def test_the_audit_log_names_new_keys_and_known_keys_that_failed(self):
-        key = self.serve("--audit-log", "audit").result("key create")
+        key = self.serve("--audit-log", "audit").result("CreateKey")
         for name in (key["id"], key["secret"]):
             Page(self.console).log_in(name, "wrong")
         self.stop()
@@ -152,9 +152,9 @@ class LoginTest(ConsoleCase):
 
     def test_malformed_requests_get_an_error(self):
         page = self.serve()
-        for path in ("/api/login", "/api/share", "/api/command"):
-            for body in ("", "[]", "{", "[" * 60000, " " * 70000, '{"access_key": 1, "bucket": [], "command": {}}',
-                         b'{"command": "\xff"}'):
+        for path in ("/api/login", "/api/share", "/api/admin/CreateUser"):
+            for body in ("", "[]", "{", "[" * 60000, " " * 70000, '{"access_key": 1, "bucket": [], "name": {}}',
+                         b'{"name": "\xff"}'):
                 self.assertEqual(page.send("POST", path, body).status, 400, (path, body[:20]))
         for target in ("", "bucket", "/%zz"):
             self.assertEqual(page.s3("GET", target).status, 400)
@@ -162,62 +162,52 @@ class LoginTest(ConsoleCase):
 
 class RightsTest(ConsoleCase):
 
-    def test_a_user_has_the_rights_of_the_policy_and_no_commands(self):
+    def test_a_user_has_the_rights_of_the_policy_and_cannot_administer(self):
         admin = self.serve("--buckets", "shared")
-        admin.result("user create", "alice")
+        admin.result("CreateUser", name="alice")
         policy = {"Version": "2012-10-17", "Statement": [
             {"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::shared/alice/*"}]}
-        admin.result("policy set", user="alice", text=json.dumps(policy))
+        admin.result("SetPolicy", user="alice", policy=json.dumps(policy))
         alice = self.page_of_new_key(admin, user="alice")
         self.assertEqual(alice.send("GET", "/api/session").json["role"], "user")
         self.assertEqual(alice.s3("PUT", "/shared/alice/a", b"a").status, 200)
         self.assertEqual(admin.s3("PUT", "/shared/bob/b", b"b").status, 200)
         link = alice.post("/api/share", bucket="shared", key="bob/b", expires_s=60).json["url"]
-        for reply in (alice.s3("GET", "/shared/bob/b"), alice.s3("PUT", "/other"), alice.command("status"), fetch(link),
-                      alice.command("key create"), alice.send("GET", "/api/traffic"),
+        for reply in (alice.s3("GET", "/shared/bob/b"), alice.s3("PUT", "/other"), alice.admin("GetStatus"),
+                      fetch(link), alice.admin("CreateKey"), alice.send("GET", "/api/traffic"),
                       alice.s3("PUT", "/shared/alice/c", headers={"x-amz-copy-source": "/shared/bob/b"})):
             self.assertEqual(reply.status, 403)
-        self.assertIn('"allowed": true', json.dumps(admin.result("explain access", "GetObject", "shared/alice/a",
-                                                                 user="alice")))
+        self.assertTrue(admin.result("ExplainAccess", action="GetObject", resource="shared/alice/a",
+                                     user="alice")["allowed"])
 
     def test_limited_keys_of_the_store_cannot_administer_it(self):
-        admin = self.serve("--buckets", "one,two", BALLAST_SURVIVE="1", BALLAST_SECRET="from-environment")
-        self.assertNotEqual(admin.result("key create")["secret"], "from-environment")
+        admin = self.serve("--buckets", "one,two")
         viewer = self.page_of_new_key(admin, read_only=True)
-        for command in ("status", "servers", "copies", "migrations", "shards", "group list", "rebalance check",
-                        "node list", "settings", "protection", "key list", "user list", "bucket list"):
-            self.assertNotIn(self.key[1], json.dumps(viewer.result(command)))
-        for reply in (viewer.command("key create"), viewer.command("bucket quota", "one", "1KiB"),
-                      viewer.command("protection", survive=1), viewer.command("drain", "x"),
-                      viewer.s3("PUT", "/one/k", b"")):
+        for method in ("GetStatus", "ListServers", "ListCopies", "ListMigrations", "GetShardMap", "CheckBalance",
+                       "ListNodes", "GetSettings", "GetProtection", "ListKeys", "ListUsers", "ListBuckets"):
+            self.assertNotIn(self.key[1], json.dumps(viewer.result(method)))
+        for reply in (viewer.admin("CreateKey"), viewer.admin("SetQuota", bucket="one", quota="1KiB"),
+                      viewer.admin("SetProtection", survive=1), viewer.admin("DrainServers", servers=["x"]),
+                      viewer.admin("RemoveServers", servers=["x"]), viewer.s3("PUT", "/one/k", b"")):
             self.assertEqual(reply.status, 403)
-        self.assertEqual(viewer.command("servers", "remove", "x").status, 400)
-        limited = self.page_of_new_key(admin, bucket=["one"])
+        limited = self.page_of_new_key(admin, buckets=["one"])
         self.assertEqual([reply.status for reply in (limited.s3("GET", "/one"), limited.s3("GET", "/two"),
-                                                     limited.command("status"))], [200, 403, 403])
-
-    def test_commands_cannot_reach_files_or_other_clusters(self):
-        admin = self.serve()
-        for reply in (admin.command("put", str(self.log), "key"), admin.command("status", config=str(self.log)),
-                      admin.command("status", cluster="127.0.0.1:1"), admin.command("status --config=log"),
-                      admin.command("policy set", str(self.log), bucket="one")):
-            self.assertEqual((reply.status, reply.json["error"]), (400, "InvalidRequest"))
-        self.assertIn("--help", admin.command("drain", "--help").json["message"])
+                                                     limited.admin("GetStatus"))], [200, 403, 403])
 
     def test_directories_on_one_file_system_count_its_capacity_once(self):
         self.serve(disks=("a", "b", "c"))
         total = re.search(r"^servers .* of (.*) used", self.call("ballast", "status", "-v"), re.M).group(1)
-        self.assertIn(total, self.call("ballast", "servers"))
+        self.assertIn(total, self.call("ballast", "disk", "list"))
 
     def test_a_disk_is_drained_and_returned(self):
         admin = self.serve("--replicas", "1", disks=("a", "b"))
 
         def state():
-            return json.dumps(json.loads(self.call("ballast", "servers", "--json"))).lower()
+            return json.dumps(json.loads(self.call("ballast", "disk", "list", "--json"))).lower()
 
-        admin.result("drain", str(self.scratch / "b"))
+        admin.result("DrainServers", servers=[str(self.scratch / "b")])
         poll_until(lambda: "drain" in state(), 30, "it is not drained")
-        admin.result("undrain", str(self.scratch / "b"))
+        admin.result("UndrainServers", servers=[str(self.scratch / "b")])
         poll_until(lambda: "drain" not in state(), 30, "it stays drained")
 
 
@@ -258,7 +248,7 @@ class ContentTest(ConsoleCase):
 
     def test_a_link_expires_no_later_than_its_key(self):
         admin = self.serve("--buckets", "files")
-        key = admin.result("key create", expires="1h")
+        key = admin.result("CreateKey", expires="1h")
         link = self.page(key["id"], key["secret"]).post("/api/share", bucket="files", key="k", expires_s=86400).json
         self.assertIn(key["expires_unix_ms"] - link["expires_unix_ms"], range(1001))
 

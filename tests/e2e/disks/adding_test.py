@@ -20,7 +20,7 @@ class AddingTest(DiskCase):
         return self.call("ballast", "disk", "add", *disks, status=status)
 
     def disks_in_use(self):
-        servers = json.loads(self.ask("servers", "--json"))
+        servers = json.loads(self.ask("disk", "list", "--json"))
         return sorted(server["name"] for server in servers if server["liveness"] == "alive")
 
     def test_an_added_disk_gets_data_and_metadata_and_is_remembered(self):
@@ -46,7 +46,7 @@ class AddingTest(DiskCase):
         self.call("ballast", "protection", "--survive", "0")
         self.call("ballast", "backup", "saved")
         self.assertIn("still have one copy", self.add(second))
-        self.call("ballast", "drain", first)
+        self.call("ballast", "disk", "drain", first)
         self.await_status(lambda _: not replicas(first / "chunkserver"))
         self.stop()
         self.assertIn(f"including {second}", self.call("ballast", "restore", "--force", "saved", first))
@@ -62,7 +62,7 @@ class AddingTest(DiskCase):
         second.mkdir()
         self.assertIn("replaces the previous disk", self.add(second))
         self.await_healthy()
-        self.assertRegex(self.call("ballast", "servers", "remove", second),
+        self.assertRegex(self.call("ballast", "disk", "remove", second),
                          "do not erase this path: another disk of the store has it\nerase the removed disk before")
         self.assert_suffice(second)
         self.assertEqual(self.get("late"), b"value")
@@ -138,10 +138,10 @@ class AddingTest(DiskCase):
             descriptors = f"/proc/{self.process.pid}/fd"
             return any(os.path.realpath(f"{descriptors}/{name}").startswith(str(second))
                        for name in os.listdir(descriptors))
-        self.call("ballast", "servers", "remove", "--force", second)
+        self.call("ballast", "disk", "remove", "--force", second)
         self.await_status(lambda _: not holds_files() and not (first / "added-disks").exists())
         self.assertIn("ballast disk undrain", self.add(second, status=1))
-        self.call("ballast", "undrain", server_id)
+        self.call("ballast", "disk", "undrain", server_id)
         self.await_status(lambda _: len(self.disks_in_use()) == 2)
         self.stop()
         self.assertIn(f"added {second}", self.run_on(first))

@@ -78,7 +78,7 @@ class LossTest(DiskCase):
 
     def test_a_drained_disk_can_be_taken_away(self):
         first, *others = self.create(self.paths(3), "--replicas", "2")
-        self.call("ballast", "drain", first)
+        self.call("ballast", "disk", "drain", first)
         self.await_status(lambda _: "can be taken away" in self.ask("status", "-v"))
         self.assertEqual(self.redundancy()["metadata_disks"], list(map(str, others)))
         self.stop()

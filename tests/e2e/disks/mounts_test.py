@@ -40,7 +40,7 @@ class MountsTest(DiskCase):
         self.await_failed(self.first)
         self.stop()
         self.assertIn(f"{self.first} has failed", self.run_on(*self.disks))
-        self.call("ballast", "servers", "remove", self.first)
+        self.call("ballast", "disk", "remove", self.first)
         self.await_status(lambda status: "has failed" not in status["summary"])
         self.stop()
         self.assertIn(f"{self.first} is not used", self.run_on("--degraded", *self.disks))

@@ -129,7 +129,7 @@ class SurvivorTest(DiskCase):
         self.assertIn("CODE_DISK_INCOMPLETE", self.codes())
         self.assertIn("does not survive the loss of a disk", self.call("ballast", "status", "-v", "--check", status=1))
         self.assertIn("METADATA_SYNCING", self.ask("status", "--json"), "for older clients")
-        self.assertIn("last copy", self.call("ballast", "servers", "remove", "--force", self.first, status=1))
+        self.assertIn("last copy", self.call("ballast", "disk", "remove", "--force", self.first, status=1))
         run("umount", "--lazy", self.second / "security")
         self.call("ballast", "secure", "--rotate")
         self.assert_second_survives()

@@ -70,7 +70,7 @@ class BundlesTest(ErasureCase):
     @full_only
     def test_one_of_six_disks_can_be_drained(self):
         self.create_with_bundles()
-        self.ballast("drain", str(self.disks[5]))
+        self.ballast("disk", "drain", str(self.disks[5]))
         poll_until(lambda: not replicas(self.disks[5] / "chunkserver"), 60, "the disk is empty")
         self.await_clean_fsck()
         self.assertNotIn("this group has no such chunk", self.ballast("status", "-v"))

@@ -150,5 +150,5 @@ class ErasureCase(DiskCase):
             disk.with_suffix(".away").rename(disk)
 
     def failed_disks(self):
-        return {server["name"] for server in self.query("servers")
+        return {server["name"] for server in self.query("disk", "list")
                 if server["liveness"] != "alive" or server["health"] == "failed"}

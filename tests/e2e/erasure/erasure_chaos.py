@@ -111,9 +111,9 @@ class ErasureChaos(ErasureCase):
 
     def lose_during_drain(self, disks):
         drained = self.rng.choice(self.disks)
-        self.ballast("drain", drained)
+        self.ballast("disk", "drain", drained)
         self.let_clients_work()
-        self.ballast("undrain", drained)
+        self.ballast("disk", "undrain", drained)
         self.vanish_and_return(disks)
 
     def verify(self):
@@ -141,11 +141,11 @@ class ErasureChaos(ErasureCase):
         return any(is_compressed_member(self.query("stat", f"{BUCKET}/{key}")) for key in bundle_samples(BUCKET))
 
     def forget_replaced_disks(self):
-        servers = self.query("servers")
+        servers = self.query("disk", "list")
         newest = {server["name"]: server for server in sorted(servers, key=lambda server: server["server_index"])}
         for server in servers:
             if server is not newest[server["name"]]:
-                self.ballast("servers", "remove", server["server_id"])
+                self.ballast("disk", "remove", server["server_id"])
 
     def runTest(self):
         self.environment["BALLASTD_LISTEN"] = f"127.0.0.1:{free_ports(1)[0]}"

@@ -127,7 +127,7 @@ class FileSystemsTest(DiskCase):
         with contextlib.suppress(OSError):
             for number in itertools.count():
                 (self.disk.parent / f"filler{number}").touch()
-        poll_until(lambda: "out of inodes" in self.ask("servers", "--json"), 30, "the cause")
+        poll_until(lambda: "out of inodes" in self.ask("disk", "list", "--json"), 30, "the cause")
         self.assert_reads_and_deletes_after_a_restart()
         for filler in self.disk.parent.glob("filler*"):
             filler.unlink()

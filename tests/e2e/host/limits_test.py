@@ -75,7 +75,7 @@ class LimitsTest(DiskCase):
         self.assertTrue(self.get("chunks") == SEVERAL_CHUNKS)
         self.client.delete_object(Bucket="files", Key="chunks")
         page.log_in(KEY, SECRET)
-        self.assertFalse(page.result("status")["redundancy"]["degraded"])
+        self.assertFalse(page.result("GetStatus")["redundancy"]["degraded"])
         self.assert_reads_and_deletes_after_a_restart(disks)
 
     @LIMITS_THREADS

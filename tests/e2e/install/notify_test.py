@@ -140,7 +140,7 @@ class NotifyTest(DiskCase):
     def test_the_timeout_is_extended_in_a_silent_step_and_in_a_wait_after_a_re_execution(self):
         first, second = self.paths(2)
         self.run_on(first)
-        token = re.search(r"ballast1-\S+", self.call("ballast", "invite", "--address", "127.0.0.1"))[0]
+        token = re.search(r"ballast1-\S+", self.call("ballast", "machine", "add", "--address", "127.0.0.1"))[0]
         flags = [second, "--cluster-address", f"127.0.0.1:{free_ports(4)[0]}", "--join", token]
         service = Service(self, *flags)
         service.ready()

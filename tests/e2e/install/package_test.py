@@ -78,7 +78,7 @@ class PackageTest(StoreCase):
         self.assertEqual({Path(library).parent for library in libraries}, {prefix / "lib/ballast"})
         page = Page(console_url(greeting))
         page.log_in(self.exported["ACCESS_KEY_ID"], secret)
-        self.assertEqual(page.command("rebalance stop").status, 200, "the console must find `ballast`")
+        self.assertEqual(page.admin("StopRebalance").status, 200)
         for program in programs:
             self.assertIn(f"\nUsage: {program} ", self.call(prefix / "bin" / program, "--help"))
         shutil.copy(prefix / "bin/ballast", self.scratch / "alone")

@@ -60,7 +60,7 @@ class StartupTest(StoreCase):
         (self.scratch / "other").rename(self.scratch / "disk{1...4}")
         self.start(BALLASTD, "server", "disk{1...4}")
         self.assertEqual(self.disks(), ["disk{1...4}", "server"])
-        self.assertIn("/server", self.call("ballast", "servers"))
+        self.assertIn("/server", self.call("ballast", "disk", "list"))
         self.assert_files(self.s3(secret=secret))
 
     def test_a_config_file_with_cr_line_ends_is_applied(self):

@@ -163,7 +163,7 @@ class NodeTest(WrappingCase):
     def test_no_node_stores_the_key_in_clear_unnoticed(self):
         self.run_with("vault", **self.login)
         key = self.sealing_key()
-        token = self.call("sh", "-c", "ballast invite --address 127.0.0.1 2>/dev/null").split()[2]
+        token = self.call("sh", "-c", "ballast machine add --address 127.0.0.1 2>/dev/null").split()[2]
         self.disks, self.output = ["joined"], self.scratch / "joined.log"
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         self.url = f"http://{self.address}"

@@ -232,7 +232,7 @@ class ConfigTest(ConfigCase):
     @unittest.skipUnless(os.environ.get("BALLAST_FULL"), "runs with --full")
     def test_a_joined_node_restarts_and_applies_them(self):
         self.run_ballastd(*self.command, MINIO_NOTIFY_WEBHOOK_ENABLE="on", MINIO_NOTIFY_WEBHOOK_ENDPOINT=self.audit.url)
-        token = json.loads(self.call("ballast", "invite", "--json"))["token"]
+        token = json.loads(self.call("ballast", "machine", "add", "--json"))["token"]
         first, ports = HttpCaller(self.url, *ROOT), free_ports(4)
         self.url, self.output = f"http://127.0.0.1:{ports[3]}", self.scratch / "second.output"
         self.serve(BALLASTD, "second", "--join", token, "--listen", f"127.0.0.1:{ports[3]}", "--node-name", "second",

@@ -28,7 +28,7 @@ class VolumeTest(SwitchCase):
         return self.scratch / name
 
     def disks_in_use(self):
-        servers = json.loads(self.call("ballast", "servers", "--json"))
+        servers = json.loads(self.call("ballast", "disk", "list", "--json"))
         return sorted(server["name"] for server in servers if server["liveness"] == "alive")
 
     def test_start_reload_add_and_restore_leave_the_buckets_alone(self):
@@ -43,8 +43,8 @@ class VolumeTest(SwitchCase):
         self.assertIn("added/.ballast: added", self.call("ballast", "disk", "add", "added"))
         self.assertIn("already in use", self.call("ballast", "disk", "add", "added"))
         self.wait_until(lambda: self.disks_in_use() == sorted(f"{disk}/.ballast" for disk in disks), "three disks")
-        self.call("ballast", "drain", "added")
-        self.call("ballast", "undrain", disks[2])
+        self.call("ballast", "disk", "drain", "added")
+        self.call("ballast", "disk", "undrain", disks[2])
         self.call("ballast", "backup", "saved")
         self.stop()
         self.assertIn("no store", self.call("ballast", "restore", "saved", "named", self.volume("unused"), status=1))

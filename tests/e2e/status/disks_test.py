@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What `ballast status`, `drain` and `servers` say as the disks of ballastd come and go."""
+"""What `ballast status` and `ballast disk` say as the disks of ballastd come and go."""
 
 import json
 import shutil
@@ -54,40 +54,40 @@ class DisksTest(StatusCase):
         shutil.rmtree(path)
         (self.scratch / "d2").mkdir()
         s3 = self.serve("--degraded", "d1", "d2")
-        self.assertIn(f"{path} ({old[:8]})", self.ballast("servers"))
+        self.assertIn(f"{path} ({old[:8]})", self.ballast("disk", "list"))
         new = self.query("explain", path)["server"]["server_id"]
         self.assertNotEqual(new, old)
-        _warning, drained = self.ballast("drain", path + "/", "--json").splitlines()
+        _warning, drained = self.ballast("disk", "drain", path + "/", "--json").splitlines()
         self.assertEqual(json.loads(drained)["server_id"], new)
-        self.assertEqual(self.query("undrain", "d2")["server_id"], new)
-        self.assertIn(old, self.ballast("servers", "remove", path))
+        self.assertEqual(self.query("disk", "undrain", "d2")["server_id"], new)
+        self.assertIn(old, self.ballast("disk", "remove", path))
         self.await_redundancy(degraded=False, directory_losses=1, warnings=[])
-        self.assertIn("drain", self.ballast("servers", "remove", path, status=1))
+        self.assertIn("drain", self.ballast("disk", "remove", path, status=1))
         self.assert_files(s3)
 
     def test_the_last_copy_of_the_metadata_keeps_its_disk(self):
         self.serve("d1")
-        self.ballast("drain", "d1")
+        self.ballast("disk", "drain", "d1")
         poll_until(lambda: "holds the only copy of the metadata" in self.ballast("status", "-v"), SECONDS, "the reason")
         self.assertFalse(self.query("status")["maintenance"][0]["drains"][0]["done"])
         for flags in ([], ["--force"]):
-            self.assertIn("last copy of the metadata", self.ballast("servers", "remove", "d1", *flags, status=1))
+            self.assertIn("last copy of the metadata", self.ballast("disk", "remove", "d1", *flags, status=1))
 
     def test_a_drain_warns_if_new_objects_lose_a_copy(self):
         disks = [self.mount(name) / "data" for name in ("d1", "d2", "d3")]
         self.serve("--replicas", "2", *disks)
-        self.assertNotIn("new objects", self.call("ballast", "drain", disks[0]))
-        self.ballast("undrain", disks[0])
+        self.assertNotIn("new objects", self.call("ballast", "disk", "drain", disks[0]))
+        self.ballast("disk", "undrain", disks[0])
         leave_free(disks[2].with_name("filler"), 4 * MIB)
         poll_until(lambda: f"{disks[2]} is full" in self.ballast("status", "-v"), SECONDS, "the full disk")
-        self.assertIn("new objects now get 1 of 2 copies", self.call("ballast", "drain", disks[0]))
-        self.assertIn("too few disks can now take new objects", self.call("ballast", "drain", disks[1]))
+        self.assertIn("new objects now get 1 of 2 copies", self.call("ballast", "disk", "drain", disks[0]))
+        self.assertIn("too few disks can now take new objects", self.call("ballast", "disk", "drain", disks[1]))
 
     def test_a_drained_disk_can_be_taken_away(self):
         self.store_files(self.serve("--replicas", "1", "d1", "d2"))
-        self.ballast("drain", "d1")
+        self.ballast("disk", "drain", "d1")
         poll_until(lambda: "can be taken away" in self.ballast("status", "-v"), SECONDS, "the drain")
-        self.ballast("servers", "remove", "d1")
+        self.ballast("disk", "remove", "d1")
         self.stop()
         shutil.rmtree(self.scratch / "d1")
         self.assert_files(self.serve("d2"))

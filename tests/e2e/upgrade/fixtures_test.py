@@ -115,7 +115,7 @@ class FixturesTest(unittest.TestCase):
 
     def test_level2_secured(self):
         store = self.check("level2-secured", member_format=4)
-        self.assertEqual([node["state"] for node in store.query("node", "list", "--all")["nodes"]],
+        self.assertEqual([node["state"] for node in store.query("machine", "list", "--all")["nodes"]],
                          ["active", "removed", "removed"])
         self.assertEqual([entry["revoked"] for entry in store.query("credentials", "list")["credentials"]],
                          [False, True, True])

@@ -150,12 +150,12 @@ def write_secured(store, writer):
     writer.s3_records()
     store.ballast("secure", "--certificate-lifetime", "87600h")
     for name in ("before-the-snapshot", "after-the-snapshot"):
-        token = store.query("invite", "--address", HOST)["token"]
+        token = store.query("machine", "add", "--address", HOST)["token"]
         with tempfile.TemporaryDirectory() as disk, subprocess.Popen(
                 [store.binaries / "ballastd", disk, "--join", token, "--node-name", name, "--listen", f"{HOST}:0",
                  "--cluster-address", f"{HOST}:{FIRST_PORT + 10}"]):
-            poll_until(lambda: store.query("node", "list")["nodes"][-1]["master"] == "learner", 60, "no learner")
-            store.ballast("node", "remove", name)
+            poll_until(lambda: store.query("machine", "list")["nodes"][-1]["master"] == "learner", 60, "no learner")
+            store.ballast("machine", "remove", name)
         if name == "before-the-snapshot":
             writer.force_master_snapshot()
 

@@ -158,7 +158,7 @@ class CodedData(CodedReads):
         self.check_freeze(readers)
         self.forget_reports()
         self.check_kills(readers)
-        poll_until(lambda: [server["liveness"] for server in self.query("servers")].count("dead") == 2, 10,
+        poll_until(lambda: [server["liveness"] for server in self.query("disk", "list")].count("dead") == 2, 10,
                    "the master has given up both servers")
         self.check_reads(readers, "lost")
 

@@ -43,13 +43,13 @@ class TarballTest(ReleaseCase):
         return inside(self.root, f"/opt/ballast/bin/{program}", *arguments, user=USER)
 
     def serve(self, *flags):
-        """An S3 round trip, and a subcommand for which the console starts `ballast`."""
+        """An S3 round trip, and a change through the console."""
         greeting = self.start(*self.command("ballastd", "/data", "--console-address=127.0.0.1:0", *flags))
         self.client = self.s3(KEY, SECRET)
         self.store_files(self.client)
         page = Page(console_url(greeting))
         page.log_in(KEY, SECRET)
-        self.assertEqual(page.command("rebalance stop").status, 200)
+        self.assertEqual(page.admin("StopRebalance").status, 200)
         libraries = re.findall(r"/\S+\.so\S*", Path(f"/proc/{self.process.pid}/maps").read_text())
         self.assertEqual({Path(library).parent for library in libraries}, {self.root / "opt/ballast/lib/ballast"})
 

@@ -35,7 +35,7 @@ class ChartTest(KubernetesCase):
         def complete():
             with contextlib.suppress(AssertionError):
                 self.ballast("status", "--check")
-                nodes = json.loads(self.ballast("--json", "node", "list"))["nodes"]
+                nodes = json.loads(self.ballast("--json", "machine", "list"))["nodes"]
                 return len(nodes) == count and has_designed_voters(dict(enumerate(nodes)))
         poll_until(complete, 60, f"{count} pods are a healthy cluster", pause_seconds=5)
 

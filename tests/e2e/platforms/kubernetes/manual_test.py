@@ -25,7 +25,7 @@ class ManualTest(KubernetesCase):
 
     def test_one_command_installs_on_one_node_and_after_growth_not_even_a_rollback_allows_a_second_store(self):
         self.follow("helm install")
-        self.assertIn("ballast-0", self.ballast("node", "list"))
+        self.assertIn("ballast-0", self.ballast("machine", "list"))
         helm = (HELM, "--namespace", self.namespace)
         self.cluster.run(*helm, "upgrade", "ballast", CHART, "--reuse-values", "--set", "replicas=3")
         self.cluster.run(*helm, "rollback", "ballast", "1")
@@ -44,7 +44,7 @@ class ManualTest(KubernetesCase):
         self.helm({"antiAffinity": "preferred"}, wait=False)
         self.follow("for phase")
         self.wait_ready()
-        self.assertIn("ballast-2", self.ballast("node", "list"))
+        self.assertIn("ballast-2", self.ballast("machine", "list"))
 
     def test_an_update_is_refused_while_a_pod_is_down_and_evictions_can_apply_it(self):
         load = self.install()
@@ -84,7 +84,7 @@ class ManualTest(KubernetesCase):
         self.kubectl("patch", "pv", volume, "--patch", '{"spec":{"capacity":{"storage":"1Gi"}}}')  # below storage.size
         self.follow("volume=")
         self.wait_ready()
-        self.assertIn("ballast-2", self.ballast("node", "list"))
+        self.assertIn("ballast-2", self.ballast("machine", "list"))
         load.url = self.url()
         load.verify_all()
 

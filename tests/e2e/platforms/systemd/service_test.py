@@ -99,7 +99,7 @@ class ServiceTest(unittest.TestCase):
     def join(self, first, second):
         """As in the manual."""
         first.connect("10.78.0.1", second, "10.78.0.2")
-        token = re.search(r"ballast1-\S+", first.sh("ballast invite --address 10.78.0.1"))[0]
+        token = re.search(r"ballast1-\S+", first.sh("ballast machine add --address 10.78.0.1"))[0]
         second.sh(f"systemctl stop ballast; find /var/lib/ballast -mindepth 1 -delete; "
                   f"echo 'join = {token}' >>{CONFIG}; systemctl start ballast")
 
