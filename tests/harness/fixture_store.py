@@ -152,18 +152,18 @@ class FixtureStore(Cluster):
                             for item in call("list_multipart_uploads")["Uploads"]]}
 
     def pack(self, name, content):
-        """Saves the stopped store as NAME.tar.xz, and its description as NAME.json."""
+        """Saves the stopped store as NAME.tar.xz, with its description as manifest.json."""
         for process in self.processes.values():
             process.update(pid=0, started=None, made=None)
         self.path("layout.json").write_text(json.dumps(self.state).replace(str(self.folder), "@ROOT@"))
+        self.path("manifest.json").write_text(json.dumps(content, indent=1, sort_keys=True) + "\n")
         directories = sorted(path.name for path in self.folder.iterdir() if path.is_dir() and path.name != "cache")
         # tar looks for holes only in files that have some, and preallocated logs are slow to unpack.
         subprocess.run(["find", *directories, "-type", "f", "-size", "+64k", "-exec", "fallocate", "--dig-holes", "{}",
                         ";"], cwd=self.folder, check=True)
         subprocess.run(["tar", "--create", "--xz", "--sparse", "--hole-detection=raw", "--sort=name", "--owner=0",
                         "--group=0", "--numeric-owner", "--mtime=2020-01-01", "--file", FIXTURES / f"{name}.tar.xz",
-                        "--directory", self.folder, "layout.json", *directories], check=True)
-        (FIXTURES / f"{name}.json").write_text(json.dumps(content, indent=1, sort_keys=True) + "\n")
+                        "--directory", self.folder, "layout.json", *directories, "manifest.json"], check=True)
 
     def unpack(self, name, exact=FULL):
         """Returns the description that the writing release gave. Unless `exact`, logs have less preallocated space."""
@@ -175,4 +175,4 @@ class FixtureStore(Cluster):
                     trim_preallocation(segment)
         self.state = json.loads(self.path("layout.json").read_text().replace("@ROOT@", str(self.folder)))
         self._save()
-        return json.loads((FIXTURES / f"{name}.json").read_text())
+        return json.loads(self.path("manifest.json").read_text())

@@ -296,8 +296,8 @@ class FixturesTest(unittest.TestCase):
         self.assertEqual({path.parent.name for path in store.member_directories()}, {"ssd1", "ssd2"})
 
     def test_every_fixture_has_a_test(self):
-        for path in FIXTURES.glob("*.json"):
-            self.assertIn("test_" + path.stem.replace("-", "_"), dir(self))
+        for path in FIXTURES.glob("*.tar.xz"):
+            self.assertIn("test_" + path.name.removesuffix(".tar.xz").replace("-", "_"), dir(self))
 
 
 if __name__ == "__main__":
