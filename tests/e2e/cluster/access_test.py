@@ -139,8 +139,8 @@ class CredentialsTest(MachinesCase):
         self.client.output("ballast", "put", "-", "notes", env=credentials, stdin=data)
         self.assertEqual(self.client.output("ballast", "get", "notes", "-", env=credentials), data)
         for command in (["machine", "add"], ["key", "create"], ["settings", "--grace=1s"],
-                        ["machine", "remove", "node"], ["backup", "file"], ["credentials", "--role=administrator", "--out=more"],
-                        ["get", KEY_OBJECT, "-"], ["rm", KEY_OBJECT], ["put", "-", KEY_OBJECT]):
+                        ["machine", "remove", "node"], ["backup", "file"],
+                        ["credentials", "--role=administrator", "--out=more"], ["get", KEY_OBJECT, "-"], ["rm", KEY_OBJECT], ["put", "-", KEY_OBJECT]):
             with self.subTest(command):
                 self.assert_refused(self.ballast(credentials, *command))
         self.assert_refused(self.ballast({}, "get", "notes", "-"))
