@@ -225,14 +225,14 @@ bench_s3() {
   run_script s3/s3.py --peers build/deps/s3-peers "$@"
 }
 
-# BALLAST_PREVIOUS_BIN names a directory with the programs of release 0.2, to use instead of building them.
+# BALLAST_RELEASE_02_BIN names a directory with the programs of release 0.2, to use instead of building them.
 bench_scale() {
   . scripts/upgrade.sh
   unpack_wrk
   install_minio
   install_from_conda garage garage garage
   build_unless_given ballast ballastd chunkserver master s3gateway shardctl
-  [ -n "${BALLAST_PREVIOUS_BIN:-}" ] || build_release a0fa220 ballast ballastd >&2
+  [ -n "${BALLAST_RELEASE_02_BIN:-}" ] || build_release a0fa220 ballast ballastd >&2
   run_script scale/scale.py "$@"
 }
 

@@ -26,7 +26,7 @@ run_kubernetes_tests() {
     return
   fi
   install_kubernetes_tools
-  [ -n "${BALLAST_RELEASE_10_BIN:-}" ] || build_release 66f5f9d6 ballast ballastd
+  [ -n "${BALLAST_PREVIOUS_BIN:-}" ] || build_release b38ab038 ballast ballastd
   for test in tests/e2e/platforms/kubernetes/*_test.py; do
     watched "kubernetes_$(basename "$test" .py)" 3600 "$PYTHON" -B "$test" || status=1
   done

@@ -26,5 +26,5 @@ run_systemd_tests() {
     build_release 66f5f9d6 ballast ballastd
     previous="$BALLAST_TOP/build/releases/66f5f9d6/build/release/bin"
   fi
-  BALLAST_PREVIOUS_BIN="$previous" watched systemd 1800 "$PYTHON" -B tests/e2e/platforms/systemd/service_test.py
+  BALLAST_RELEASE_10_BIN="$previous" watched systemd 1800 "$PYTHON" -B tests/e2e/platforms/systemd/service_test.py
 }

@@ -18,35 +18,13 @@ build_release() {
   "$tree/dev" build release "$@"
 }
 
-released_clients() { watched released_clients 300 "$PYTHON" -B tests/e2e/upgrade/released_clients.py "$@"; }
-
-# upgrade_from COMMIT DIRECTORY CLIENTS_CLASS UPGRADE_CLASS...: DIRECTORY has the programs of that release; if it is
-# empty, they are built.
-upgrade_from() {
-  local commit="$1" previous="$2" clients="$3"
-  shift 3
-  if [ -z "$previous" ]; then
-    build_release "$commit" ballast ballastd chunkserver gateway master s3gateway shardctl
-    previous="$BALLAST_TOP/build/releases/$commit/build/release/bin"
-  fi
-  BALLAST_PREVIOUS_BIN="$previous" released_clients "$clients" "${clients/ClientsOf/CodedDataFor}"
-  BALLAST_PREVIOUS_BIN="$previous" watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py "$@"
-  [ "$commit" != b38ab038 ] || BALLAST_PREVIOUS_BIN="$previous" watched joined_upgrade 600 \
-    "$PYTHON" -B tests/e2e/upgrade/joined_upgrade.py
-  [ "$commit" != 66f5f9d6 ] || BALLAST_PREVIOUS_BIN="$previous" watched kms_upgrade 300 \
-    "$PYTHON" -B tests/e2e/upgrade/kms_upgrade.py
-  [ "$commit" != 66f5f9d6 ] || BALLAST_PREVIOUS_BIN="$previous" watched integrations_upgrade 300 \
-    "$PYTHON" -B tests/e2e/upgrade/integrations_upgrade.py
-  [ "$commit" != bc812f6 ] || BALLAST_PREVIOUS_BIN="$previous" watched disks_metadata 300 \
-    "$PYTHON" -B tests/e2e/disks/metadata_test.py -k previous_release
-}
-
+# BALLAST_PREVIOUS_BIN names a directory with the programs of release 1.1, to use instead of building them.
 run_rolling_upgrade() {
+  local test
   install_node_package_modules
-  upgrade_from a0fa220 "${BALLAST_PREVIOUS_BIN:-}" ClientsOf02Test From02Test BallastdBackTo02Test
-  upgrade_from bc812f6 "${BALLAST_RELEASE_03_BIN:-}" ClientsOf03Test From03Test
-  upgrade_from 66f5f9d6 "${BALLAST_RELEASE_10_BIN:-}" ClientsOf10Test From10Test
-  upgrade_from b38ab038 "${BALLAST_RELEASE_11_BIN:-}" ClientsOf11Test From11Test
-  released_clients ClientsOf01Test CodedDataFor01Test CppExamplesTest
-  watched released_packages 600 "$PYTHON" -B tests/e2e/upgrade/released_packages.py
+  [ -n "${BALLAST_PREVIOUS_BIN:-}" ] ||
+    build_release b38ab038 ballast ballastd chunkserver gateway master s3gateway shardctl
+  for test in released_clients released_packages rolling_upgrade joined_upgrade; do
+    watched "$test" 600 "$PYTHON" -B "tests/e2e/upgrade/$test.py"
+  done
 }

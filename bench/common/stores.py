@@ -21,7 +21,7 @@ from paths import BINARIES, TOP
 from s3_requests import presigned
 
 KEYS = ("GK" + "0123456789ab" * 2, "0123456789abcdef" * 4)  # Garage accepts only this form
-PREVIOUS_BINARIES = Path(os.environ.get("BALLAST_PREVIOUS_BIN", TOP / "build/releases/a0fa220/build/release/bin"))
+PREVIOUS_BINARIES = Path(os.environ.get("BALLAST_RELEASE_02_BIN", TOP / "build/releases/a0fa220/build/release/bin"))
 BUCKET = "bench"
 GARAGE_CONFIGURATION = """metadata_dir = "{disk}/metadata"
 data_dir = "{disk}/data"

@@ -11,8 +11,6 @@ from cluster_case import CALL_SECONDS, poll_until
 from disk_case import DiskCase, empty
 from store_case import BALLASTD
 
-PREVIOUS = os.environ.get("BALLAST_PREVIOUS_BIN")
-
 
 def record_version(directory: Path) -> int:
     return (directory / "mirror").read_bytes()[12]
@@ -183,15 +181,6 @@ class MetadataTest(DiskCase):
                 self.assertIn(text, self.call(BALLASTD, *self.disks, "--metadata", *values, status=status))
         self.assertIn("different store", self.refusal("new", "--metadata", foreign))
         self.assertEqual({path: path.read_bytes() for path in self.scratch.glob("*/mirror")}, records)
-
-    @unittest.skipUnless(PREVIOUS, "runs in the stage 'rolling upgrade'")
-    def test_the_previous_release_refuses_the_store(self) -> None:
-        self.create(self.disks, "--metadata", self.ssds[0])
-        self.kill()
-        for arguments in (self.disks, [*self.disks, "--degraded"], [self.ssds[0], "--degraded"]):
-            self.assertIn("newer release", self.call(f"{PREVIOUS}/ballastd", *arguments, status=1))
-        self.run_on(*self.disks)
-        self.assert_files(self.client)
 
 
 if __name__ == "__main__":

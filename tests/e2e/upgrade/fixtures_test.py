@@ -30,7 +30,7 @@ from cluster_case import FULL, full_only, poll_until
 from disk_case import garble
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
 from make_fixture import UPDATED_KEYS
-from releases import all_upgraded, directory_format
+from releases import PREVIOUS_LEVEL, all_upgraded, directory_format, members_of
 
 # Without --full, the second start is checked only for each directory format, and whole preallocated logs only once.
 RESTARTED = ("fae2140-programs", "a0fa220-ballastd", "level2-secured", "level12-queues")
@@ -61,12 +61,17 @@ class FixturesTest(unittest.TestCase):
         self.addCleanup(store.stop)
         return store
 
-    def check(self, name, member_format=3):
+    def unpack(self, name):
+        """The stopped store, and what today's programs must return for it."""
         store = self.new_store()
         expected = store.unpack(name, exact=FULL or name == PREALLOCATED)
         expected["pool"]["version"] = int(expected["pool"]["version"])  # fae2140 printed it as a string
         if "s3" in expected:
             in_whole_seconds(expected["s3"])
+        return store, expected
+
+    def check(self, name, member_format=3):
+        store, expected = self.unpack(name)
         store.serve()
         self.assertEqual(without_additions(store.describe(), expected), expected)
         poll_until(lambda: all_upgraded(store), 20, "the feature level is not raised")
@@ -99,6 +104,26 @@ class FixturesTest(unittest.TestCase):
 
     def test_a0fa220_groups(self):
         self.check("a0fa220-groups")
+
+    def test_an_old_cluster_serves_all_data_while_members_are_missing_and_then_reaches_todays_level(self) -> None:
+        store, expected = self.unpack("a0fa220-groups")
+        for name in store.names():
+            if name not in ("shardctl3", "master3", "s3gateway"):
+                store.start_process(name)
+        store.wait_ready()
+        store.restart_process("s3gateway")
+        self.assertEqual(without_additions(store.describe(), expected), expected)
+        members = members_of(store)
+        for name in ("shardctl", "shardctl2", "master1", "master2"):
+            self.assertEqual(members[store.address(name)]["feature_level"], PREVIOUS_LEVEL, name)
+        added = content_of("added", 100_000)
+        store.write("added", added)
+
+        store.serve()
+        poll_until(lambda: all_upgraded(store), 20, "the feature level is not raised")
+        store.stop_process("master1")  # so that the majority needs the member that was missing
+        self.assertEqual(without_additions(store.describe(), expected), expected)
+        self.assertEqual(store.read("added"), added)
 
     def test_a0fa220_ballastd(self):
         self.check("a0fa220-ballastd")

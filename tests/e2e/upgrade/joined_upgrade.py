@@ -1,12 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades three joined machines from the programs in BALLAST_PREVIOUS_BIN, under load. Part of ./dev test --full."""
-
-import os
+"""Upgrades three joined machines from 1.1 in BALLAST_PREVIOUS_BIN, under load. Part of ./dev test --full."""
 
 import machines_case
 from cluster_case import BINARIES
-
-PREVIOUS = os.path.abspath(os.environ["BALLAST_PREVIOUS_BIN"])
+from releases import PREVIOUS
 
 
 def install(machine, binaries):

@@ -39,10 +39,9 @@ def write(store):
     store.ballast("key", "create", "--user", "alice", "--id", USER_KEY[0], "--secret", USER_KEY[1])
     store.path("backups").mkdir()
     store.ballast("backup", store.path("backups") / "before.backup")
-    if is_inline(store, BUCKET_RECORD):
-        restore(store)  # which leaves the records in a snapshot
-        for replaced in store.folder.glob("disk?/metadata.before-restore-*"):
-            shutil.rmtree(replaced)
+    restore(store)  # which leaves the records in a snapshot
+    for replaced in store.folder.glob("disk?/metadata.before-restore-*"):
+        shutil.rmtree(replaced)
     put_policy(store, 61)
     store.ballast("bucket", "quota", "big", "1GiB")
     store.ballast("free")

@@ -40,7 +40,6 @@ class S3Client:
 
     def put(self, key, data):
         self._s3.put_object(Bucket=self._bucket, Key=key, Body=data)
-        # Masters of either release must take this, though only the new one has UpdateMetadata.
         self._s3.put_object_tagging(Bucket=self._bucket, Key=key, Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
 
     def get(self, key):

@@ -367,7 +367,7 @@ def main():
         parser.error(f"the fixture {name} exists; delete it first to replace it")
     if arguments.kind in ("erasure", "labels", "index", "copies"):  # these depend on the sizes of their chunks
         os.environ["BALLASTD_COMPRESSION"] = "off"
-    os.environ["BALLAST_NO_BUCKET"] = "1"  # a variable, because earlier releases lack the flag
+    os.environ["BALLAST_NO_BUCKET"] = "1"
     # Always below /tmp, because ballastd records the paths of its disks.
     with fixture_addresses(), tempfile.TemporaryDirectory(prefix="ballast-fixture-", dir="/tmp") as folder:
         store = FixtureStore(folder, arguments.binaries)

@@ -1,26 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The clients and examples of earlier releases against today's servers; the arguments name the classes.
+"""The clients and examples of release 1.1 against today's servers.
 
 Sources come from the git history, and programs from BALLAST_PREVIOUS_BIN. Part of ./dev test --full.
 """
 
 import json
-import os
 import re
 import shutil
 import subprocess
 import sys
 import unittest
-from pathlib import Path
 from unittest import mock
 
 from cluster_case import BINARIES, CALL_SECONDS, TOP, ClusterCase, poll_until
 from coded_reads import BUCKET, CodedReads
 from raw_client import RawClient
+from releases import PREVIOUS, PREVIOUS_COMMIT
 
-COMMITS = {"0.1": "fae2140", "0.2": "a0fa220", "0.3": "bc812f6", "1.0": "66f5f9d6", "1.1": "b38ab038"}
-INSTALLED_BY_10 = (r"(client(?!/cli/|.*/(secure|verbs)\.h)|protos|common/(base|env|routing|rpc|security|types))"
-                   r"/.*\.(h|proto)")
 SIZES = (0, 100, 5000, 200_000, (17 << 20) + 5)  # inline, packed, and more than one chunk of some clients
 
 
@@ -37,15 +33,20 @@ class ReleasedCase(ClusterCase):
         self.assertEqual(done.returncode, 0, (done.args, done.stdout[-4000:], done.stderr[-4000:]))
         return done.stdout
 
-    def sources(self, release):
-        """The examples of that release, with the packages and protos that they load."""
-        tree = self.scratch / release
+    def sources(self):
+        """The examples of the release, with the packages and protos that they load."""
+        tree = self.scratch / "previous"
         if not tree.exists():
-            archive = self.call("git", "archive", COMMITS[release], "client", "examples", "protos",
-                                directory=TOP)
+            archive = self.call("git", "archive", PREVIOUS_COMMIT, "client", "examples", "protos", directory=TOP)
             tree.mkdir()
             self.call("tar", "-x", data=archive, directory=tree)
         return tree
+
+    def python(self, script):
+        return sys.executable, "-B", self.sources() / "examples/python" / script
+
+
+class ClientsTest(ReleasedCase):
 
     def check_exchange(self, prefix, command, to_standard_output=("-",)):
         """The client and today's `ballast` read what the other wrote."""
@@ -61,13 +62,6 @@ class ReleasedCase(ClusterCase):
         self.assertEqual(self.call(*command, "ls", f"{prefix}/new/").decode().splitlines(), kept)
         self.assertEqual(self.cluster.ballast("ls", f"{prefix}/new/").stdout.splitlines(), kept)
 
-
-class PythonExamples:
-    """Tests for a ReleasedCase with a RELEASE."""
-
-    def python(self, script):
-        return sys.executable, "-B", self.sources(self.RELEASE) / "examples/python" / script
-
     def test_the_python_example_exchanges_objects(self):
         self.check_exchange("python", self.python("ballast.py"))
         self.call(*self.python("ballast.py"), "stat", "python/new/5000")
@@ -77,23 +71,17 @@ class PythonExamples:
         reply = self.call(*self.python("reflect.py"), self.cluster.shardctl, "ballast.v1.ShardControl/GetCluster")
         self.assertEqual(json.loads(reply)["cluster_id"], self.cluster.state["cluster_id"])
 
-
-class AllClients(PythonExamples):
-
-    @staticmethod
-    def program(name):
-        return Path(os.environ["BALLAST_PREVIOUS_BIN"]).resolve() / name
-
     def test_the_node_example_exchanges_objects(self):
-        script = self.sources(self.RELEASE) / "examples/node/ballast.js"
+        script = self.sources() / "examples/node/ballast.js"
         self.check_exchange("node", ("node", script), to_standard_output=())
 
     def test_the_command_exchanges_objects_and_inspects_the_cluster(self):
-        ballast = self.program("ballast")
+        ballast = PREVIOUS / "ballast"
         self.check_exchange("command", (ballast,))
         self.assertEqual(json.loads(self.call(ballast, "--json", "status"))["cluster_id"],
                          self.cluster.state["cluster_id"])
-        self.assertCountEqual([server["address"] for server in json.loads(self.call(ballast, "--json", "servers"))],
+        disks = json.loads(self.call(ballast, "--json", "disk", "list"))
+        self.assertCountEqual([server["address"] for server in disks],
                               map(self.cluster.address, self.cluster.names("chunkserver")))
         self.call(ballast, "fsck")
 
@@ -104,25 +92,23 @@ class AllClients(PythonExamples):
                   {"type": "read", "key": "gateway/new"}, {"type": "read", "key": "gateway/absent"}]
         lines = "".join(json.dumps({"src": "c1", "dest": "n1", "body": {**body, "msg_id": number}}) + "\n"
                         for number, body in enumerate(bodies, 1))
-        output = self.call(self.program("gateway"), "--cluster", self.cluster.shardctl, data=lines.encode())
+        output = self.call(PREVIOUS / "gateway", "--cluster", self.cluster.shardctl, data=lines.encode())
         replies = [json.loads(line)["body"] for line in output.splitlines()]
         self.assertEqual([reply["type"] for reply in replies], ["init_ok", "write_ok", "read_ok", "error"], replies)
         self.assertEqual((replies[2]["value"], replies[3]["code"]), ("plain text", 20))
         self.assertEqual(self.get("gateway/old"), b'{"a":1}')
 
 
-class CodedData(CodedReads):
-    """The clients of a RELEASE know neither compression nor bundles."""
+class CodedDataTest(CodedReads, ReleasedCase):
 
     def python_get(self, key):
-        return self.call(sys.executable, "-B", self.sources(self.RELEASE) / "examples/python/ballast.py",
-                         "get", key, "-")
+        return self.call(*self.python("ballast.py"), "get", key, "-")
 
     def command_get(self, key):
-        return self.call(AllClients.program("ballast"), "get", key, "-")
+        return self.call(PREVIOUS / "ballast", "get", key, "-")
 
     def command_copy(self, key):
-        self.call(AllClients.program("ballast"), "cp", key, f"{BUCKET}/copy")
+        self.call(PREVIOUS / "ballast", "cp", key, f"{BUCKET}/copy")
         return self.take_copy()
 
     def s3_ranges(self, key):
@@ -140,9 +126,7 @@ class CodedData(CodedReads):
         return data
 
     def start_readers(self):
-        if self.RELEASE == "0.1":
-            return [self.python_get]
-        with mock.patch.object(self.cluster, "binaries", AllClients.program("s3gateway").parent):
+        with mock.patch.object(self.cluster, "binaries", PREVIOUS):
             self.s3 = RawClient(**self.cluster.start_s3())
         self.assertEqual(self.s3.send("PUT", f"/{BUCKET}").status, 200)
         return [self.command_get, self.s3_ranges, self.python_get, self.command_copy, self.s3_copy]
@@ -168,86 +152,31 @@ class CodedData(CodedReads):
         self.cluster.wait_ready()
 
 
-class CodedDataFor01Test(CodedData, ReleasedCase):
-    RELEASE = "0.1"
-
-
-class CodedDataFor02Test(CodedData, ReleasedCase):
-    RELEASE = "0.2"
-
-
-class CodedDataFor03Test(CodedData, ReleasedCase):
-    RELEASE = "0.3"
-
-
-class CodedDataFor10Test(CodedData, ReleasedCase):
-    RELEASE = "1.0"
-
-
-class CodedDataFor11Test(CodedData, ReleasedCase):
-    RELEASE = "1.1"
-
-
-class ClientsOf01Test(PythonExamples, ReleasedCase):
-    RELEASE = "0.1"
-
-
-class ClientsOf02Test(AllClients, ReleasedCase):
-    RELEASE = "0.2"
-
-
-class ClientsOf03Test(AllClients, ReleasedCase):
-    RELEASE = "0.3"
-
-
-class ClientsOf10Test(AllClients, ReleasedCase):
-    RELEASE = "1.0"
-
-
-class ClientsOf11Test(AllClients, ReleasedCase):
-    RELEASE = "1.1"
-
-
 class CppExamplesTest(ReleasedCase):
     """Compiled against an installation of today's headers and library."""
 
-    def install(self):
+    def build(self, project):
         prefix = self.scratch / "installed"
         self.call("cmake", "--install", BINARIES.parent, "--component", "development", "--prefix", prefix)
-        return prefix
-
-    def build(self, project):
-        prefix = self.install()
         self.call("cmake", "-G", "Ninja", "-S", project, "-B", project / "build", f"-DCMAKE_PREFIX_PATH={prefix}")
         self.call("cmake", "--build", project / "build")
         return project / "build/round_trip"
 
-    def test_the_project_of_0_3_and_1_0_stores_and_reads_a_file(self):
-        self.assertEqual(*((self.sources(release) / "examples/cpp/main.cc").read_text() for release in ("0.3", "1.0")))
-        program = self.build(self.sources("1.0") / "examples/cpp")
+    def test_the_project_stores_and_reads_a_file(self):
+        program = self.build(self.sources() / "examples/cpp")
         data = self.random_bytes(SIZES[-1], 1)
         (self.scratch / "file").write_bytes(data)
         self.call(program, self.cluster.shardctl, "file", "project", "copy")
         self.assert_same((self.scratch / "copy").read_bytes(), data)
         self.assert_same(self.get("project"), data)
 
-    def test_the_installation_has_every_header_that_1_0_installed(self):
-        paths = self.call("git", "ls-tree", "-r", "--name-only", COMMITS["1.0"], directory=TOP).decode().splitlines()
-        moved = self.call("git", "show", f"{COMMITS['1.0']}:cmake/moved_headers.txt", directory=TOP).decode()
-        paths += re.findall(r"(?m)^client/\S+", moved)  # it generated these
-        released = [path for path in paths if re.fullmatch(INSTALLED_BY_10, path)]
-        self.assertIn("client/client.h", released)
-        headers = self.install() / "include/ballast"
-        self.assertEqual([path for path in released if not (headers / path).exists()], [])
-
-    def test_the_example_in_the_readme_of_every_release_stores_a_file(self):
-        [example] = {block for release in COMMITS for block in re.findall(
-            r"```cpp\n(.*?)```", (self.sources(release) / "client/README.md").read_text(), re.S)}
+    def test_the_example_in_the_readme_stores_a_file(self):
+        [example] = re.findall(r"```cpp\n(.*?)```", (self.sources() / "client/README.md").read_text(), re.S)
         # The only change: the default port may belong to another store.
         before, after = example.split('"127.0.0.1:7400"')
         project = self.scratch / "readme"
         project.mkdir()
-        shutil.copy(self.sources("0.3") / "examples/cpp/CMakeLists.txt", project)
+        shutil.copy(self.sources() / "examples/cpp/CMakeLists.txt", project)
         (project / "main.cc").write_text(
             f'#include "client/client.h"\nint main(int, char** argv) {{\n{before}argv[1]{after}return !put.ok();\n}}\n')
         data = self.random_bytes(SIZES[-1], 2)

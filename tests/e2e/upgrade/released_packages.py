@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Python and Node packages of version 1.0 pass that release's own tests on a secured cluster of today's servers.
+"""The Python and Node packages of version 1.1 pass that release's own tests on a secured cluster of today's servers.
 
 Both come from the git history. Part of ./dev test --full.
 """
@@ -11,22 +11,22 @@ import sys
 
 import machines_case
 from cluster_case import CALL_SECONDS, TOP
-from released_clients import COMMITS
+from releases import PREVIOUS_COMMIT
 from s3_load import ACCESS_KEY, SECRET_KEY
 
 PYTHON_CASES = "tests/e2e/packages/python_package"
 
 
-class PackagesOf10Test(machines_case.MachinesCase):
+class PackagesTest(machines_case.MachinesCase):
     STEPS = False
     DISK_SIZE = "2G"
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.tree = cls.scratch / "1.0"
+        cls.tree = cls.scratch / "previous"
         cls.tree.mkdir()
-        archive = subprocess.check_output(["git", "-C", TOP, "archive", COMMITS["1.0"], "package.json", "protos",
+        archive = subprocess.check_output(["git", "-C", TOP, "archive", PREVIOUS_COMMIT, "package.json", "protos",
                                            "client/node", "client/python", PYTHON_CASES])
         subprocess.run(["tar", "-xC", cls.tree], input=archive, check=True)
         (cls.tree / "node_modules").symlink_to(TOP / "node_modules")

@@ -2,8 +2,16 @@
 """A cluster whose processes run different releases, and how far a store has been upgraded."""
 
 import json
+import os
+from pathlib import Path
 
-from cluster_case import CALL_SECONDS, Cluster
+from cluster_case import CALL_SECONDS, TOP, Cluster
+
+# Release 1.1, the oldest whose programs run beside today's.
+PREVIOUS_COMMIT = "b38ab038"
+PREVIOUS_LEVEL = 13
+PREVIOUS = Path(os.environ.get("BALLAST_PREVIOUS_BIN")
+                or TOP / "build/releases" / PREVIOUS_COMMIT / "build/release/bin").resolve()
 
 
 class MixedCluster(Cluster):
@@ -37,7 +45,7 @@ def members_of(cluster):
 def all_upgraded(cluster):
     members = members_of(cluster).values()
     expected = len(cluster.names(("master", "shardctl"))) + 2 * len(cluster.names("ballastd"))
-    return len(members) == expected and all(m["feature_level"] == m["feature_level_supported"] > 0 for m in members)
+    return len(members) == expected and all(m["feature_level"] == m["feature_level_supported"] for m in members)
 
 
 def directory_format(path):

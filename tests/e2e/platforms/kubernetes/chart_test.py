@@ -19,9 +19,9 @@ from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, SIZES_WITH_STRIPES, s3_clien
 from service_load import Service, ServiceLoad
 from single_node import HELM, has_condition
 
-RELEASE_10 = "66f5f9d6"
-RELEASE_10_BINARIES = Path(os.environ.get("BALLAST_RELEASE_10_BIN")
-                           or TOP / "build/releases" / RELEASE_10 / "build/release/bin")
+PREVIOUS_COMMIT = "b38ab038"
+PREVIOUS = Path(os.environ.get("BALLAST_PREVIOUS_BIN")
+                or TOP / "build/releases" / PREVIOUS_COMMIT / "build/release/bin")
 LITTLE_MEMORY = {"resources": {"requests": {"memory": "256Mi"}, "limits": {"memory": "256Mi"}}}
 
 
@@ -64,17 +64,17 @@ class ChartTest(KubernetesCase):
         claims = self.find("persistentvolumeclaims")["items"]
         self.assertFalse(deleted & {claim["spec"]["volumeName"] for claim in claims})
 
-    def test_upgrade_from_1_0_loses_nothing_and_no_later_request_fails(self):
-        files = subprocess.run(["git", "archive", RELEASE_10, "packaging/helm", "docker", "Dockerfile"], cwd=TOP,
+    def test_upgrade_from_1_1_loses_nothing_and_no_request_fails(self):
+        files = subprocess.run(["git", "archive", PREVIOUS_COMMIT, "packaging/helm", "docker", "Dockerfile"], cwd=TOP,
                                stdout=subprocess.PIPE, check=True)
-        self.assertTrue(RELEASE_10_BINARIES.exists(), "BALLAST_RELEASE_10_BIN must have the programs of 1.0")
+        self.assertTrue(PREVIOUS.exists(), "BALLAST_PREVIOUS_BIN must have the programs of 1.1")
         subprocess.run(["tar", "-x", "-C", self.scratch], input=files.stdout, check=True)
-        self.helm({"image": images.load_ballast(self.cluster, RELEASE_10_BINARIES, self.scratch)},
+        self.helm({"image": images.load_ballast(self.cluster, PREVIOUS, self.scratch)},
                   chart=self.scratch / "packaging/helm/ballast")
-        self.wait_for_members(3)  # pods of 1.0 are ready before that
+        self.wait_for_members(3)
         load = ServiceLoad(self.url())
         load.store()
-        with load.during("upgrade", may_fail=True):  # 1.0 breaks its transfers when it stops
+        with load.during("upgrade"):
             self.cluster.run(HELM, "upgrade", "--namespace", self.namespace, RELEASE, CHART, "--reuse-values",
                              "--set", f"image={self.image}")
             self.wait_ready()

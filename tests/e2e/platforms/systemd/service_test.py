@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Debian package under real systemd. BALLAST_PREVIOUS_BIN has the programs of 1.0."""
+"""The Debian package under real systemd. BALLAST_RELEASE_10_BIN has the programs of 1.0."""
 
 import http.client
 import os
@@ -104,7 +104,7 @@ class ServiceTest(unittest.TestCase):
                   f"echo 'join = {token}' >>{CONFIG}; systemctl start ballast")
 
     def test_upgrade_from_1_0_join_and_reboot_with_a_late_and_a_dead_disk(self):
-        previous = make_package(self.scratch / "1.0", Path(os.environ["BALLAST_PREVIOUS_BIN"]), "66f5f9d6")
+        previous = make_package(self.scratch / "1.0", Path(os.environ["BALLAST_RELEASE_10_BIN"]), "66f5f9d6")
         a = self.machine("a", previous, disks=["one", "two"])
         await_healthy(a)  # this store stays below the mount point
         write_fstab(a, one=("/var/lib/ballast", "rw"), two=("/srv/two", "rw"))
