@@ -59,18 +59,28 @@ LevelQuery LevelPoll::Begin(uint64_t term) {
   return query_;
 }
 
-void LevelPoll::Add(NodeId voter, const LevelReport& report) {
+void LevelPoll::Add(NodeId member, const LevelReport& report) {
   if (report.query == query_) {
-    supported_[voter] = report.supported;
+    supported_[member] = report.supported;
   }
 }
 
-FeatureLevel LevelPoll::Agreed() const {
+FeatureLevel LevelPoll::Agreed(const Membership& members) const {
   FeatureLevel agreed = std::numeric_limits<FeatureLevel>::max();
-  for (const auto& [voter, supported] : supported_) {
-    agreed = std::min(agreed, supported);
+  for (const auto& [node, member] : members.members) {
+    const auto report = supported_.find(node);
+    if (report == supported_.end()) return 0;
+    agreed = std::min(agreed, report->second);
   }
-  return supported_.size() == voters_ ? agreed : 0;
+  return agreed;
+}
+
+bool LevelPoll::MajoritySupports(const Membership& members, FeatureLevel level) const {
+  size_t voters = 0;
+  for (const auto& [node, supported] : supported_) {
+    if (supported >= level && members.IsVoter(node)) ++voters;
+  }
+  return voters > members.VoterCount() / 2;
 }
 
 }  // namespace ballast

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "common/raft/membership.h"
 #include "common/raft/replicated_log.h"
 #include "common/types/feature_level.h"
 #include "common/types/ids.h"
@@ -16,7 +17,11 @@
 
 namespace ballast {
 
-// The snapshot image that holds a level record; absent at level 0. The name sorts before those of
+// A leader serves nothing below this level. It raises a new or older log to it as soon as a majority of
+// the voters supports it; members that do not, halt at that entry. Higher levels need every member.
+inline constexpr FeatureLevel kFeatureLevelBase = 13;
+
+// The snapshot image that holds a level record; without it, the level is 0. The name sorts before those of
 // state machines, so the level is checked before any other image is read.
 inline constexpr char kLevelImageName[] = "0-feature-level";
 
@@ -35,7 +40,7 @@ absl::StatusOr<FeatureLevel> DecodeLevelRecord(absl::string_view bytes, FeatureL
 absl::Status CheckRequiredLevel(const absl::StatusOr<FeatureLevel>& required,
                                 const ReplicatedLog::State& state);
 
-// A leader asks the other voters which level they support. Releases without levels ignore it.
+// A leader asks the other voters which level they support.
 struct LevelQuery {
   uint64_t term = 0;
   uint64_t round = 0;
@@ -51,21 +56,14 @@ struct LevelReport {
 // may have been rolled back since.
 class LevelPoll {
  public:
-  explicit LevelPoll(size_t voters) : voters_(voters) {}
-
   // Starts the next round and forgets all reports.
   LevelQuery Begin(uint64_t term);
-  // The same for a group that now has this many members.
-  LevelQuery Begin(uint64_t term, size_t members) {
-    voters_ = members;
-    return Begin(term);
-  }
-  void Add(NodeId voter, const LevelReport& report);
-  // The highest level that every voter supports; 0 while a report is missing.
-  FeatureLevel Agreed() const;
+  void Add(NodeId member, const LevelReport& report);
+  // The highest level that every member supports; 0 while a report is missing.
+  FeatureLevel Agreed(const Membership& members) const;
+  bool MajoritySupports(const Membership& members, FeatureLevel level) const;
 
  private:
-  size_t voters_;
   LevelQuery query_;
   std::map<NodeId, FeatureLevel> supported_;
 };

@@ -83,8 +83,8 @@ absl::StatusOr<MemberIdentity> DecodeMemberIdentity(const std::string& path,
 // Reads and parses a directory's identity without taking its lock.
 absl::StatusOr<MemberIdentity> ReadMemberIdentity(FileSystem& fs, const std::string& folder);
 
-// Gives the directory the current format, so that older releases refuse it. Call it before storing
-// anything that they would misread. Idempotent, atomic and durable on return. Takes no lock: the
+// Gives a directory of the legacy format the current one, so that releases without feature levels refuse it.
+// Idempotent, atomic and durable on return. Takes no lock: the
 // caller excludes other writers of the identity. Errors: DecodeMemberIdentity's and the disk's.
 absl::Status MarkCurrentFormat(FileSystem& fs, const std::string& folder);
 

@@ -32,8 +32,7 @@ inline RaftLogOptions LogOptionsOf(const MemberIdentity& identity, const std::st
   const uint64_t log_bytes = ProcessMemoryBudget().log_bytes;
   options.snapshot_log_bytes = options.proposal_bytes_max = log_bytes;
   options.trailing_bytes_max = log_bytes / 4;
-  options.feature_level_supported = kFeatureLevelSupported;
-  options.mark_format = [folder = ParentPath(log_folder)](FileSystem& fs) {
+  options.migrate_directory = [folder = ParentPath(log_folder)](FileSystem& fs) {
     return MarkCurrentFormat(fs, folder);
   };
   options.mark_membership_format = [folder = ParentPath(log_folder)](FileSystem& fs) {

@@ -9,14 +9,12 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/types/feature_level.h"
 #include "common/types/ids.h"
 
 // The members of a replicated group, their encoding, and their history within one log. Pure.
 
 namespace ballast {
 
-inline constexpr FeatureLevel kMembershipFeatureLevel = 2;
 // Five, and one more while a voter is being replaced.
 inline constexpr size_t kGroupVotersMax = 6;
 inline constexpr size_t kGroupMembersMax = 9;

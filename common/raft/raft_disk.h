@@ -26,14 +26,13 @@ namespace ballast {
 // same time as that. What meets a full disk is written with what the reserve gives back.
 struct RaftDisk {
   RaftDisk(FileSystem& file_system, std::string folder_of_log, SnapshotStore::Owner owner,
-           std::function<absl::Status()> mark_format = nullptr,
            std::function<absl::Status()> mark_membership = nullptr)
       : fs(file_system),
         folder(std::move(folder_of_log)),
         shared_reserve(std::make_shared<DiskReserve>(fs, JoinPath(folder, "reserve"))),
         reserve(*shared_reserve),
         snapshots(fs, JoinPath(folder, "snapshot"), std::move(owner)),
-        marker(std::move(mark_format), std::move(mark_membership)) {}
+        marker(std::move(mark_membership)) {}
 
   absl::Status WriteLog(const std::vector<WalRecord>& records) {
     RETURN_IF_ERROR(

@@ -100,8 +100,9 @@ void RaftLog::Enqueue(std::string command, ProposeCallback done) {
 }
 
 void RaftLog::ReadBarrier(ReadCallback done) {
-  if (!Leads() || reads_.size() >= options_.proposals_max) {
-    absl::Status refused = Leads() ? Overloaded() : NotLeader();
+  const bool serves = Leads() && level_ >= BaseLevel();
+  if (!serves || reads_.size() >= options_.proposals_max) {
+    absl::Status refused = serves ? Overloaded() : NotLeader();
     PostToOwner([refused, done = std::move(done)]() mutable { done(refused); });
     return;
   }
@@ -347,6 +348,9 @@ void RaftLog::SetRoleObserver(RoleObserver observer) {
 }
 
 void RaftLog::TellRole() {
+  if (LeadsCaughtUp() && std::exchange(polled_term_, core_term_) != core_term_) {
+    PollLevels(core_term_);
+  }
   const State now = state();
   if (told_.role == now.role && told_.term == now.term && told_.leader == now.leader) {
     return;
@@ -365,9 +369,6 @@ void RaftLog::TellRole() {
       observer_(now);
     }
   });
-  if (now.role == Role::kLeader) {
-    PollLevels(core_term_);
-  }
 }
 
 void RaftLog::TransferLeadership(NodeId to) {

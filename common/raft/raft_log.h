@@ -89,13 +89,13 @@ struct RaftLogOptions {
   // such a voter. Null: it stays the leader.
   std::function<bool(const std::string&)> has_room_at;
 
-  // The highest feature level that the machine can apply; 0: it does not report any. A higher level
-  // or an unknown command in the log is a failure (on_failure).
-  FeatureLevel feature_level_supported = 0;
-  bool raises_feature_level = true;  // false: for offline tools, which must not extend the log
-  // Makes older releases refuse this member's directory (format_marker.h). May be null.
-  std::function<absl::Status(FileSystem&)> mark_format;
-  std::function<absl::Status(FileSystem&)> mark_membership_format;  // likewise
+  // The highest feature level that the machine can apply. A higher level or an unknown command in the
+  // log is a failure (on_failure). Below kFeatureLevelBase, it acts as a member of an older release.
+  FeatureLevel feature_level_supported = kFeatureLevelSupported;
+  bool raises_feature_level = true;  // beyond kFeatureLevelBase; false: for offline tools
+  // Converts the member's directory once the log is found intact, before it is written to. May be null.
+  std::function<absl::Status(FileSystem&)> migrate_directory;
+  std::function<absl::Status(FileSystem&)> mark_membership_format;  // format_marker.h; may be null
   store::TableRepairer repair_table;  // null: the disk has no other copies
   // The recurring scheduling delay of this process. May be null.
   std::function<absl::Duration()> process_delay;
@@ -297,7 +297,8 @@ class RaftLog final : public ReplicatedLog {
   void RoleMayHaveChanged(const ballast_craft_update& update);
   void TellRole();
   bool Leads() const { return core_state_ == BALLAST_CRAFT_LEADER && failed_.ok(); }
-  bool LeadsReady() const { return Leads() && applied_ >= floor_ && hard_write_ <= write_done_; }
+  bool LeadsCaughtUp() const { return Leads() && applied_ >= floor_ && hard_write_ <= write_done_; }
+  bool LeadsReady() const { return LeadsCaughtUp() && level_ >= BaseLevel(); }
   void DropClients(const absl::Status& submitted, const absl::Status& queued);
   void ServeReads();
   void StartReadRound();
@@ -398,10 +399,14 @@ class RaftLog final : public ReplicatedLog {
   bool IsFounder(NodeId node, uint64_t incarnation) const;
 
   // --- raft_log_level.cc ---
+  FeatureLevel BaseLevel() const {
+    return std::min(kFeatureLevelBase, options_.feature_level_supported);
+  }
   // Repeats while this member leads `term` and supports more than the group's level.
   void PollLevels(uint64_t term);
   void OnLevelQuery(NodeId from, const LevelQuery& query);
   void OnLevelReport(NodeId from, const LevelReport& report);
+  void MaybeRaiseLevel();
   // Both handle level records and pass everything else to the machine.
   absl::StatusOr<std::string> ApplyCommand(uint64_t index, absl::string_view command);
   absl::Status RestoreImage(const std::string& name, absl::string_view image);
@@ -528,7 +533,9 @@ class RaftLog final : public ReplicatedLog {
   // Feature level.
   FeatureLevel level_ = 0;
   FeatureLevel level_in_flight_ = 0;  // proposed by this member; 0: none
-  LevelPoll level_poll_{options_.voters.size()};
+  LevelPoll level_poll_;
+  uint64_t polled_term_ = 0;  // of the reports in level_poll_
+  uint64_t warned_term_ = 0;
 
   // Timer.
   uint64_t deadline_ms_ = 0;

@@ -94,7 +94,7 @@ void RaftLog::OnEntryQuestion(NodeId from, uint64_t incarnation) {
   Send(from, RaftMessage::Of(EntryAnswer{.asked = incarnation,
                                          .voter = voter_,
                                          .term = core_term_,
-                                         .leads = LeadsReady(),
+                                         .leads = LeadsCaughtUp(),
                                          .end = OwnEnd()}));
 }
 
@@ -107,7 +107,7 @@ void RaftLog::OnEntryAnswer(NodeId from, const EntryAnswer& answer) {
     Send(from, RaftMessage::Of(EntryAnswer{.asked = answer.voter.incarnation,
                                            .voter = voter_,
                                            .term = core_term_,
-                                           .leads = LeadsReady(),
+                                           .leads = LeadsCaughtUp(),
                                            .end = OwnEnd()}));
     return;
   }

@@ -8,42 +8,58 @@
 namespace ballast {
 
 void RaftLog::PollLevels(uint64_t term) {
-  if (!options_.raises_feature_level || !Leads() || term != core_term_ ||
-      level_ >= options_.feature_level_supported) {
+  if (!Leads() || term != core_term_ || level_ >= options_.feature_level_supported) {
     return;
   }
-  const LevelQuery query = level_poll_.Begin(term, members().members.size());
+  const LevelQuery query = level_poll_.Begin(term);
   for (const auto& [node, member] : members().members) {
     Send(node, RaftMessage::Of(query));
   }
   OnLevelReport(options_.self, {.query = query, .supported = options_.feature_level_supported});
   owner_.RunAfter(2 * options_.election_timeout, [this, term, alive = alive_] {
-    if (*alive) {
-      PollLevels(term);
+    if (!*alive) return;
+    if (Leads() && level_ < BaseLevel() && level_in_flight_ == 0 &&
+        std::exchange(warned_term_, term) != term) {
+      LogWarning("raft.upgrade_needed",
+                 {{"group", options_.group.value()},
+                  {"feature_level", level_},
+                  {"action", "upgrade and start a majority of the group's voters"}});
     }
+    PollLevels(term);
   });
 }
 
 void RaftLog::OnLevelQuery(NodeId from, const LevelQuery& query) {
-  if (options_.feature_level_supported > 0) {
-    Send(from, RaftMessage::Of(
-                   LevelReport{.query = query, .supported = options_.feature_level_supported}));
-  }
+  Send(from,
+       RaftMessage::Of(LevelReport{.query = query, .supported = options_.feature_level_supported}));
 }
 
 void RaftLog::OnLevelReport(NodeId from, const LevelReport& report) {
-  if (!LeadsReady() || !members().Has(from)) {
+  if (members().Has(from)) {
+    level_poll_.Add(from, report);
+    MaybeRaiseLevel();
+  }
+}
+
+void RaftLog::MaybeRaiseLevel() {
+  if (!LeadsCaughtUp() || polled_term_ != core_term_ || level_in_flight_ != 0) {
     return;
   }
-  level_poll_.Add(from, report);
-  const FeatureLevel agreed = level_poll_.Agreed();
-  if (agreed <= level_ || level_in_flight_ != 0 || !machine_.AllowsLevelRaise()) {
+  FeatureLevel level = level_poll_.MajoritySupports(members(), BaseLevel()) ? BaseLevel() : 0;
+  if (const FeatureLevel agreed = level_poll_.Agreed(members()); agreed > std::max(level, level_) &&
+                                                                 options_.raises_feature_level &&
+                                                                 machine_.AllowsLevelRaise()) {
+    level = agreed;
+  }
+  if (level <= level_) {
     return;
   }
-  level_in_flight_ = agreed;
+  level_in_flight_ = level;
   // After a failure the next round, or the next leader, proposes it again.
-  Enqueue(EncodeLevelRecord(agreed),
-          [this](const absl::StatusOr<Applied>&) { level_in_flight_ = 0; });
+  Enqueue(EncodeLevelRecord(level), [this](const absl::StatusOr<Applied>& applied) {
+    level_in_flight_ = 0;
+    if (applied.ok()) MaybeRaiseLevel();  // the other reports may have come meanwhile
+  });
 }
 
 absl::StatusOr<std::string> RaftLog::ApplyCommand(uint64_t index, absl::string_view command) {

@@ -117,7 +117,6 @@ void RaftLog::TellMembers() {
 absl::Status RaftLog::CheckChangeAllowed() const {
   if (!LeadsReady()) return NotLeaderError("");
   if (stalled_) return room_.growth;
-  RETURN_IF_ERROR(CheckRequiredLevel(kMembershipFeatureLevel, state()));
   if (ChangeInFlight() || hand_over_until_ms_ != 0) {
     return NotReadyError("another membership change is in flight", kChangeAgainAfter);
   }

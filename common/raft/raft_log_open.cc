@@ -276,7 +276,6 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
       SnapshotStore::Owner{.cluster_id = options.cluster_id,
                            .group = options.group.value(),
                            .configuration = configuration},
-      [&fs, mark = options.mark_format] { return mark ? mark(fs) : absl::OkStatus(); },
       [&fs, mark = options.mark_membership_format] { return mark ? mark(fs) : absl::OkStatus(); });
   SnapshotStore& snapshots = recovered.disk->snapshots;
   ASSIGN_OR_RETURN(recovered.disk->wal,
@@ -337,6 +336,10 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
     ++removing_;  // Open begins it, ahead of any other work on snapshots
   } else if (found.unusable.empty()) {
     WarnIfNotRemoved(recovered.disk->RemoveSnapshotsBut({recovered.snapshot}));
+  }
+  if (options.migrate_directory) {
+    RETURN_IF_ERROR(recovered.disk->reserve.Spend(RaftDisk::kFileOverheadBytes,
+                                                  [&] { return options.migrate_directory(fs); }));
   }
   if (recovered.members.latest().IsLoneVoter(options.self) && recovered.voter.entered &&
       end >= recovered.voter.floor) {

@@ -98,7 +98,7 @@ absl::Status RaftLog::ForceLoneVoter(FileSystem& fs, const RaftLogOptions& optio
                 {.cluster_id = options.cluster_id,
                  .group = options.group.value(),
                  .configuration = FormattedConfiguration(options)},
-                nullptr, [&] {
+                [&] {
                   return options.mark_membership_format ? options.mark_membership_format(fs)
                                                         : absl::OkStatus();
                 });
@@ -129,8 +129,7 @@ absl::Status RaftLog::ForceLoneVoter(FileSystem& fs, const RaftLogOptions& optio
     }
     RETURN_IF_ERROR(write(name, image));
   }
-  RETURN_IF_ERROR(
-      write(kLevelImageName, EncodeLevelRecord(std::max(level, kMembershipFeatureLevel))));
+  RETURN_IF_ERROR(write(kLevelImageName, EncodeLevelRecord(std::max(level, kFeatureLevelBase))));
   RETURN_IF_ERROR(write(kMembersImageName, EncodeMembership(alone)));
   RETURN_IF_ERROR(disk.CommitSnapshot(id, files));
 

@@ -49,8 +49,7 @@ bool RaftLog::CanSnapshot() const {
 // few changes, nor is the log to take much longer to replay than the state to read.
 void RaftLog::MaybeSnapshot() {
   if ((bytes_since_snapshot_ >= std::max(snapshot_log_bytes_, snapshot_bytes_ / 2) ||
-       growth_.verdict() != GrowthRule::Verdict::kAllowed ||
-       (level_ >= kCheckpointFeatureLevel && machine_.WantsCheckpoint())) &&
+       growth_.verdict() != GrowthRule::Verdict::kAllowed || machine_.WantsCheckpoint()) &&
       CanSnapshot()) {
     StartSnapshot();
   }
@@ -70,11 +69,9 @@ void RaftLog::StartSnapshot() {
   }
   own_->begun = clock_.SteadyNow();
   own_->log_bytes = std::exchange(bytes_since_snapshot_, 0);
-  if (level_ >= kCheckpointFeatureLevel) {
-    if (std::optional<MachineCheckpoint> checkpoint = machine_.BeginCheckpoint()) {
-      WriteCheckpoint(*std::move(checkpoint));
-      return;
-    }
+  if (std::optional<MachineCheckpoint> checkpoint = machine_.BeginCheckpoint()) {
+    WriteCheckpoint(*std::move(checkpoint));
+    return;
   }
   own_->names = machine_.ImageNames();
   PostToOwner([this, id = own_->id] {
@@ -126,7 +123,7 @@ void RaftLog::NextPiece() {
   std::string piece;
   while (piece.empty()) {
     if (own_->pieces == nullptr) {
-      if (own_->files.size() == own_->names.size() && level_ > 0) {
+      if (own_->files.size() == own_->names.size()) {
         // Taken last, so that it covers a raise that was applied while the others were written.
         own_->file = {.name = kLevelImageName, .bytes = 0, .crc = {}};
         own_->pieces = std::make_unique<WholeImage>(EncodeLevelRecord(level_));
@@ -195,7 +192,7 @@ void RaftLog::NextPiece() {
         own_->bytes += file->bytes - own_->file.bytes;
         own_->file = *std::move(file);
         if (!own_->done.empty() || growth_.verdict() != GrowthRule::Verdict::kAllowed ||
-            (level_ >= kCheckpointFeatureLevel && machine_.WantsCheckpoint())) {
+            machine_.WantsCheckpoint()) {
           NextPiece();  // somebody waits, or the next one is already due
           return;
         }

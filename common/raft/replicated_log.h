@@ -73,7 +73,7 @@ class ReplicatedLog {
   };
 
   // Told on the executor whenever role, term or known leader change. A leader that is told so has applied
-  // everything committed in earlier terms (it may serve at once).
+  // everything committed in earlier terms, and its log has at least kFeatureLevelBase (it may serve at once).
   using RoleObserver = absl::AnyInvocable<void(const State&)>;
 
   virtual ~ReplicatedLog() = default;

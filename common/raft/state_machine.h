@@ -45,8 +45,6 @@ class WholeImage final : public ImagePieces {
   std::string image_;
 };
 
-// From this level on, every member can read a snapshot with tables.
-inline constexpr FeatureLevel kCheckpointFeatureLevel = 4;
 // Holds the catalog of a checkpoint. It is restored before the images whose names sort after it.
 inline constexpr char kCatalogImageName[] = "database";
 
@@ -91,7 +89,7 @@ class StateMachine {
     return FeatureLevel{0};
   }
 
-  // False while a leader has to postpone raising the feature level.
+  // False while a leader has to postpone raising the feature level beyond kFeatureLevelBase.
   virtual bool AllowsLevelRaise() const { return true; }
 
   // Stable names of all images ([a-z0-9-], at most 32 characters), sorted.

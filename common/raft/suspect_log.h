@@ -15,7 +15,7 @@
 
 namespace ballast {
 
-// In EntryAnswer::asked, makes the message the question of a suspect log. Older releases ignore it.
+// In EntryAnswer::asked, makes the message the question of a suspect log.
 inline constexpr uint64_t kSuspectQuestion = 0;
 
 VoterRecord MakeSuspect(VoterRecord record, uint64_t incarnation);

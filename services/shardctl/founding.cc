@@ -24,7 +24,6 @@
 namespace ballast::shardctl {
 namespace {
 
-constexpr FeatureLevel kClusterRecordLevel = 2;
 constexpr SnapshotId kFoundingSnapshot = {2, 1};  // follows the entry that names the voters
 // Nobody renews them in a deployment without an operator, such as that of the compose file.
 constexpr uint64_t kFoundingUsersValidMs = kMsPerDay * 3650;
@@ -83,7 +82,7 @@ absl::Status FormatWithRecord(FileSystem& fs, const std::string& folder,
   image.set_applied_index(kFoundingSnapshot.index);
   *image.mutable_cluster() = record;
   return FormatMemberFromImages(fs, folder, identity, kFoundingSnapshot, [&](ImageSink sink) {
-    RETURN_IF_ERROR(sink(kLevelImageName, EncodeLevelRecord(kClusterRecordLevel)));
+    RETURN_IF_ERROR(sink(kLevelImageName, EncodeLevelRecord(kFeatureLevelBase)));
     return sink(name, image.SerializeAsString());
   });
 }

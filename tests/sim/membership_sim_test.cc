@@ -21,7 +21,6 @@ RaftCluster::Profile DynamicProfile(size_t voters, size_t spares) {
   profile.voters = voters;
   profile.spares = spares;
   profile.fetch_page_bytes = 2000;
-  for (size_t i = 0; i < voters + spares; ++i) profile.feature_levels[i] = kMembershipFeatureLevel;
   return profile;
 }
 
@@ -72,9 +71,7 @@ TEST_F(MembershipSimTest, NothingAcknowledgedIsLostWhileMembersChangeUnderFaults
     cluster.RunFaults(absl::Seconds(6), /*harsh=*/seed % 2 == 0);
     cluster.Converge();
     ASSERT_EQ(cluster.violation(), "");
-    // Whatever its directory has been through, every node can be added again. That needs the
-    // feature level, for which the leader polls every two election timeouts.
-    cluster.sim().RunFor(absl::Seconds(1));
+    // Whatever its directory has been through, every node can be added again.
     for (size_t node = 0; node < profile.voters + profile.spares; ++node) {
       ASSERT_EQ(cluster.ChangeMembers(kAdd, node), absl::OkStatus());
     }
@@ -112,9 +109,8 @@ TEST_F(MembershipSimTest, ALogWhoseSnapshotEndsAtEntryOneTakesALearner) {
   cluster.sim().RunFor(absl::Seconds(1));
   cluster.log(0)->TakeSnapshot([](const absl::Status&) {});
   cluster.sim().RunFor(absl::Seconds(1));
-  EXPECT_EQ(ReasonOf(cluster.ChangeMembers(kAdd, 1)), v1::REASON_NOT_SUPPORTED_YET);
   cluster.Crash(0);
-  cluster.profile().feature_levels[0] = kMembershipFeatureLevel;
+  cluster.profile().feature_levels.clear();
   cluster.Start(0);
   AddVoter(cluster, 1);
   ExpectConverges(cluster);

@@ -128,11 +128,16 @@ RaftLogOptions RaftCluster::OptionsOf(size_t member) {
   options.install_timeout = absl::Milliseconds(300);
   options.fetch_retry = absl::Milliseconds(50);
   options.apply_slice_entries_max = 20;
-  options.feature_level_supported = profile_.feature_levels[member];
-  options.mark_format = [](FileSystem& fs) { return WriteFileAtomically(fs, kFormatMark, "3"); };
+  if (profile_.feature_levels.contains(member)) {
+    options.feature_level_supported = profile_.feature_levels[member];
+  }
   options.on_failure = [this, member](const absl::Status& status) {
     members_[member].failure = status;
-    if (!members_[member].disk_fails) {
+    // A member of an older release is meant to halt at a raise.
+    const bool outdated = absl::IsFailedPrecondition(status) &&
+                          profile_.feature_levels.contains(member) &&
+                          profile_.feature_levels[member] < kFeatureLevelBase;
+    if (!members_[member].disk_fails && !outdated) {
       Violate(absl::StrCat("member ", member, " failed: ", status.ToString()));
     }
   };

@@ -52,12 +52,9 @@ class RaftCluster {
     uint32_t inflight_entries_max = 64;
     size_t fetch_page_bytes = 100;
     absl::Duration fetch_lease = absl::Milliseconds(300);
-    // What each member supports from its next start on; absent: 0.
+    // What each member supports from its next start on; absent: what this build does.
     std::map<size_t, FeatureLevel> feature_levels;
   };
-
-  // The file that stands for the current format in a member's identity.
-  static constexpr char kFormatMark[] = "/log/format-mark";
 
   RaftCluster(uint64_t seed, const Profile& profile);
   ~RaftCluster();

@@ -133,7 +133,6 @@ RaftLogOptions RaftGroup::OptionsOf(size_t member) {
   options.trailing_entries_max = static_cast<uint32_t>(rng.OneIn(3) ? 0 : rng.Below(150));
   options.apply_slice_entries_max = 20;
   options.fetch_page_bytes = rng.Between(1000, 20'000);
-  options.feature_level_supported = kFeatureLevelSupported;
   options.on_failure = [this, member](const absl::Status& status) { OnFailure(member, status); };
   return options;
 }

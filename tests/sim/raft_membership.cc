@@ -121,7 +121,7 @@ void RaftCluster::LoseDiskOfDynamicGroup(size_t member) {
   if (!leader.has_value() || wiped_.has_value() || change_token_.use_count() > 1) return;
   const ReplicatedLog::State state = log(*leader)->state();
   const Membership& current = *log(*leader)->membership();
-  if (state.feature_level < kMembershipFeatureLevel || current.version > state.committed.value() ||
+  if (current.version > state.committed.value() ||
       !acknowledged_by_term_.contains(state.term.value()) ||
       (current.IsVoter(NodeOf(member)) && current.VoterCount() < 3)) {
     return;

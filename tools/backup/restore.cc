@@ -37,8 +37,6 @@ namespace {
 
 // Between the machine that took the backup and this one.
 constexpr absl::Duration kClockSkewMax = absl::Minutes(5);
-// Introduced the image fields that RebaseShard sets.
-constexpr FeatureLevel kRebasedLevel = 1;
 
 // The chunks that cannot be read from the disks in any layout.
 std::set<uint64_t> MissingChunks(ConvertedChunks& search, const DiskSurvey& survey,
@@ -238,8 +236,8 @@ absl::Status BuildGroup(FileSystem& fs, const std::string& staging, const format
       fs, JoinPath(staging, GroupDirectoryName(group.group_id())),
       IdentityOf(header, GroupOnHost(group, host)), SnapshotId{group.applied_index(), group.term()},
       [&](ImageSink sink) -> absl::Status {
-        RETURN_IF_ERROR(sink(kLevelImageName,
-                             EncodeLevelRecord(std::max(group.feature_level(), kRebasedLevel))));
+        RETURN_IF_ERROR(sink(kLevelImageName, EncodeLevelRecord(std::max(group.feature_level(),
+                                                                         kFeatureLevelBase))));
         return write_images(sink);
       });
 }

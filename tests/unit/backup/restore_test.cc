@@ -96,7 +96,6 @@ struct StoppedStore {
     log.voters = {log.self};
     log.folder = member->log_folder();
     log.segment_bytes = KiB(64);
-    log.feature_level_supported = kFeatureLevelSupported;
     testing::SimScheduler world(1);
     const auto executor = world.MakeExecutor();
     LoopbackTransport transport;

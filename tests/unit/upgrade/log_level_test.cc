@@ -38,13 +38,13 @@ struct LoneMember {
     options.voters = {NodeId(1)};
     options.folder = "/member/log";
     options.segment_bytes = 4096;
-    options.mark_format = [](FileSystem& on) { return MarkCurrentFormat(on, "/member"); };
+    options.migrate_directory = [](FileSystem& on) { return MarkCurrentFormat(on, "/member"); };
     options.on_failure = [this](const absl::Status& status) { failure = status; };
     CHECK_OK(RaftLog::Format(fs, options));
   }
 
   // Returns why it did not open, or halted.
-  absl::Status Restart(StateMachine& machine, FeatureLevel supported) {
+  absl::Status Restart(StateMachine& machine, FeatureLevel supported = kFeatureLevelSupported) {
     log.reset();
     executor = sim.MakeExecutor();
     failure = absl::OkStatus();
@@ -80,42 +80,50 @@ TEST(LogLevelTest, TheRecordIsAsDocumentedAndNoCommandOfAnOlderRelease) {
 }
 
 TEST(LogLevelTest, OnlyReportsForTheLatestQueryCount) {
-  LevelPoll poll(3);
+  Membership members;
+  for (const uint32_t node : {1, 2, 3}) {
+    members.members[NodeId(node)].role = Membership::Role::kVoter;
+  }
+  LevelPoll poll;
   const LevelQuery earlier = poll.Begin(1);
   poll.Add(NodeId(3), {earlier, 5});
   const LevelQuery query = poll.Begin(1);
   poll.Add(NodeId(1), {query, 5});
   poll.Add(NodeId(2), {query, 4});
   poll.Add(NodeId(3), {earlier, 5});
-  EXPECT_EQ(poll.Agreed(), 0u);
+  EXPECT_EQ(poll.Agreed(members), 0u);
+  EXPECT_FALSE(poll.MajoritySupports(members, 5));
   poll.Add(NodeId(3), {query, 6});
-  EXPECT_EQ(poll.Agreed(), 4u);
+  EXPECT_TRUE(poll.MajoritySupports(members, 5));
+  members.members[NodeId(3)].role = Membership::Role::kLearner;
+  EXPECT_FALSE(poll.MajoritySupports(members, 5));
+  EXPECT_EQ(poll.Agreed(members), 4u);
 }
 
-TEST(LogLevelTest, TheMachineCanPostponeTheRaiseAndNoCommandCanForceIt) {
+TEST(LogLevelTest, TheMachineCanPostponeOnlyARaiseBeyondTheBaseAndNoCommandCanForceIt) {
   FutureMachine machine;
   machine.allows_raise = false;
   LoneMember member;
-  ASSERT_OK(member.Restart(machine, 1));
-  EXPECT_THAT(member.Propose(EncodeLevelRecord(9)), StatusIs(absl::StatusCode::kInvalidArgument));
-  EXPECT_EQ(member.log->state().feature_level, 0u);
-  EXPECT_EQ(FormatOfMember(member.fs), kMemberFormatLegacy);
+  ASSERT_OK(member.Restart(machine));
+  EXPECT_THAT(member.Propose(EncodeLevelRecord(kFeatureLevelSupported)),
+              StatusIs(absl::StatusCode::kInvalidArgument));
+  EXPECT_EQ(member.log->state().feature_level, kFeatureLevelBase);
+  EXPECT_EQ(FormatOfMember(member.fs), kMemberFormatCurrent);
   machine.allows_raise = true;
   member.sim.RunFor(absl::Seconds(1));
-  EXPECT_EQ(member.log->state().feature_level, 1u);
-  EXPECT_EQ(FormatOfMember(member.fs), kMemberFormatCurrent);
+  EXPECT_EQ(member.log->state().feature_level, kFeatureLevelSupported);
 }
 
 TEST(LogLevelTest, AHigherLevelInTheLogOrInASnapshotStopsAnOlderRelease) {
   FutureMachine machine;
   LoneMember member;
-  ASSERT_OK(member.Restart(machine, 2));
+  ASSERT_OK(member.Restart(machine, 14));
   machine.allows_raise = false;  // from here on the level can only come from the disk
   for (const bool from_snapshot : {false, true}) {
-    EXPECT_THAT(member.Restart(machine, 1).message(), HasSubstr("is at feature level 2"));
+    EXPECT_THAT(member.Restart(machine, 13).message(), HasSubstr("is at feature level 14"));
     EXPECT_EQ(member.log == nullptr, from_snapshot);
-    ASSERT_OK(member.Restart(machine, 2));
-    EXPECT_EQ(member.log->state().feature_level, 2u);
+    ASSERT_OK(member.Restart(machine, 14));
+    EXPECT_EQ(member.log->state().feature_level, 14u);
     member.log->TakeSnapshot([](const absl::Status& status) { EXPECT_OK(status); });
     member.sim.RunFor(absl::Seconds(1));
   }
@@ -128,15 +136,15 @@ TEST(LogLevelTest, AfterACrashAtAnyOperationALegacyDirectoryHoldsNoLevel) {
     SCOPED_TRACE(operation);
     LoneMember member;
     member.fs.FailAfter(operation);
-    member.Restart(machine, 1).IgnoreError();
+    member.Restart(machine).IgnoreError();
     crashed = member.fs.failed();
     Rng rng(operation);
     member.fs.Crash(&rng);
     if (FormatOfMember(member.fs) == kMemberFormatLegacy) {
       ASSERT_OK(member.Restart(machine, 0));
     }
-    ASSERT_OK(member.Restart(machine, 1));
-    EXPECT_EQ(member.log->state().feature_level, 1u);
+    ASSERT_OK(member.Restart(machine));
+    EXPECT_EQ(member.log->state().feature_level, kFeatureLevelSupported);
   }
 }
 
@@ -150,14 +158,14 @@ std::string WithUnknownField(const google::protobuf::Message& command,
 void ExpectRefusedAsProposalAndFatalInTheLog(StateMachine&& machine, const std::string& command) {
   FutureMachine future;
   LoneMember member;
-  ASSERT_OK(member.Restart(machine, 1));
+  ASSERT_OK(member.Restart(machine));
   EXPECT_THAT(member.Propose(command), StatusIs(absl::StatusCode::kInvalidArgument));
   EXPECT_OK(member.failure);
 
-  ASSERT_OK(member.Restart(future, 1));
+  ASSERT_OK(member.Restart(future));
   ASSERT_OK(member.Propose(command));
   const RaftIndex index = member.log->state().applied;
-  EXPECT_THAT(member.Restart(machine, 1).message(),
+  EXPECT_THAT(member.Restart(machine).message(),
               HasSubstr("does not understand (unknown field 999"));
   EXPECT_EQ(member.log->state().applied.Next(), index);
   EXPECT_NE(member.log->state().role, ReplicatedLog::Role::kLeader);

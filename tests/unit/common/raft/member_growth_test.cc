@@ -52,7 +52,7 @@ absl::Status Grow(FileSystem& fs) {
 void ExpectGrown(FileSystem& fs) {
   ASSERT_OK_AND_ASSIGN(const auto folder, MemberFolder::Open(fs, kFolder, "master"));
   EXPECT_EQ(folder->identity().voters.size(), 3u);
-  EXPECT_EQ(folder->identity().format, kMemberFormatLegacy);
+  EXPECT_EQ(folder->identity().format, kMemberFormatCurrent);
 }
 
 // One line that says what is the matter, and what to do.

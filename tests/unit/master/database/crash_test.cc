@@ -54,7 +54,7 @@ class LoneMaster {
   }
 
   LoneMaster(FileSystem& fs, uint64_t seed, FeatureLevel level, uint32_t shards = 1)
-      : machine_(GroupId(1), shards, store::RocksOpener(KiB(96))) {
+      : machine_(GroupId(1), shards, level > 3 ? store::RocksOpener(KiB(96)) : nullptr) {
     RaftLogOptions options = Options(seed, level);
     options.on_failure = [this](const absl::Status&) { failed_ = true; };
     auto log =
@@ -130,9 +130,9 @@ class LoneMaster {
 TEST(CheckpointTurnsTest, SmallImagesAreWrittenTogether) {
   constexpr uint32_t kImages = 256;
   testing::MemFileSystem fs;
-  ASSERT_OK(RaftLog::Format(fs, LoneMaster::Options(1, kCheckpointFeatureLevel)));
+  ASSERT_OK(RaftLog::Format(fs, LoneMaster::Options(1, kFeatureLevelSupported)));
   {
-    LoneMaster master(fs, 1, kCheckpointFeatureLevel, kImages);
+    LoneMaster master(fs, 1, kFeatureLevelSupported, kImages);
     mlog::Command configure;
     configure.mutable_apply_configuration()->set_version(1);
     configure.mutable_apply_configuration()->mutable_shard_owner()->Resize(kImages, 1);
@@ -141,7 +141,7 @@ TEST(CheckpointTurnsTest, SmallImagesAreWrittenTogether) {
     EXPECT_GT(fs.List("/log/snapshot").value().size(), kImages);
     EXPECT_LT(master.snapshot_tasks(), 100);
   }
-  EXPECT_OK(LoneMaster(fs, 2, kCheckpointFeatureLevel, kImages).status());
+  EXPECT_OK(LoneMaster(fs, 2, kFeatureLevelSupported, kImages).status());
 }
 
 // Write n goes to key n % kKeys.
@@ -184,16 +184,6 @@ int CountTables(const testing::MemFileSystem& fs) {
                        [](const std::string& path) { return absl::StrContains(path, "/table-"); });
 }
 
-TEST(DatabaseCrashTest, BelowLevel4ASnapshotNeedsNoTable) {
-  testing::MemFileSystem fs;
-  Writes writes;
-  WriteAtLevel3(fs, writes);
-  EXPECT_EQ(CountTables(fs), 0);
-  LoneMaster master(fs, 2, 3);
-  ASSERT_OK(master.status());
-  writes.Check(master);
-}
-
 TEST(DatabaseCrashTest, ConversionCheckpointsAndCompactionsSurviveACrashAtEveryOperation) {
   uint64_t point = 0;
   for (bool completed = false; !completed && !HasFailure();) {
@@ -203,9 +193,10 @@ TEST(DatabaseCrashTest, ConversionCheckpointsAndCompactionsSurviveACrashAtEveryO
     Rng rng(point);
     Writes writes;
     WriteAtLevel3(fs, writes);
+    ASSERT_EQ(CountTables(fs), 0);
     fs.FailAfter(point);
     {
-      LoneMaster master(fs, 2, 4);
+      LoneMaster master(fs, 2, kFeatureLevelSupported);
       for (int round = 0; round < 2 && writes.Add(master, 5) && master.Snapshot(); ++round) {
       }
     }
@@ -214,7 +205,7 @@ TEST(DatabaseCrashTest, ConversionCheckpointsAndCompactionsSurviveACrashAtEveryO
       completed = true;
     }
     fs.Crash(&rng);
-    LoneMaster master(fs, 3, 4);
+    LoneMaster master(fs, 3, kFeatureLevelSupported);
     ASSERT_OK(master.status());
     writes.Check(master);
     EXPECT_TRUE(master.Snapshot());
