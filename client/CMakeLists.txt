@@ -5,7 +5,7 @@ ballast_library(client_upload SOURCES chunk/chunk_upload.cc DEPS common_types)
 
 # The stored forms of system records.
 ballast_library(client_record_format
-  SOURCES records/envelope.cc records/kinds.cc records/legacy_forms.cc DEPS common_types ZLIB::ZLIB)
+  SOURCES records/envelope.cc records/kinds.cc DEPS common_types ZLIB::ZLIB)
 
 # The client over the seams MasterApi, ChunkTransport and ClusterSource: no gRPC.
 ballast_library(client_logic
@@ -30,7 +30,7 @@ ballast_library(client_group_count SOURCES admin/group_count.cc DEPS common_type
 ballast_library(client_identities
   SOURCES admin/access_keys.cc admin/named_policies.cc admin/record_cache.cc admin/records.cc
           admin/removed_users.cc admin/sealing_keys.cc admin/user_groups.cc admin/users.cc admin/sealing_key_copies.cc
-          records/reseal.cc records/storage.cc admin/session_epoch.cc admin/wrapped_nodes.cc admin/write_fence.cc
+          records/migrations.cc records/reseal.cc records/storage.cc admin/session_epoch.cc admin/wrapped_nodes.cc admin/write_fence.cc
   DEPS client_logic)
 
 # The backup file, and how a running cluster's metadata gets into one.

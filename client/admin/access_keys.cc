@@ -11,8 +11,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
+#include "client/records/envelope.h"
 #include "client/records/identity_checks.h"
-#include "client/records/legacy_forms.h"
 #include "client/records/reseal.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
@@ -91,8 +91,7 @@ Json Encode(const AccessKey& key, const std::string& sealing_key) {
   if (!sealing_key.empty()) {
     json["sealed_secret"] =
         absl::Base64Escape(security::Seal(sealing_key, SealingContext(key.id), key.secret));
-    // Older releases require the field, and would accept an empty or constant secret.
-    json["secret"] = Draw(kDrawnSecretLength, kLetters.size());
+    json["secret"] = "";
   }
   if (!key.name.empty()) json["name"] = key.name;
   if (!key.description.empty()) json["description"] = key.description;
@@ -100,8 +99,8 @@ Json Encode(const AccessKey& key, const std::string& sealing_key) {
   if (limited || !key.user.empty() || key.expires_unix_ms != 0) {
     json["user"] = key.user;
     json["expires_unix_ms"] = key.expires_unix_ms;
-    return WrapAccessKey(json, limited ? LimitFields(key) : Json(),
-                         Draw(kDrawnSecretLength, kLetters.size()));
+    if (limited) json["limits"] = LimitFields(key);
+    return {{"scoped", json}};
   }
   return json;
 }

@@ -12,7 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "client/admin/findings.h"
-#include "client/records/legacy_forms.h"
+#include "client/records/envelope.h"
 #include "common/security/crypto.h"
 #include "common/security/security_directory.h"
 #include "common/types/reserved_keys.h"

@@ -13,7 +13,6 @@
 #include "client/admin/removed_users.h"
 #include "client/records/envelope.h"
 #include "client/records/identity_checks.h"
-#include "client/records/legacy_forms.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
@@ -24,7 +23,6 @@ namespace {
 constexpr size_t kUserNameBytesMax = 128;
 constexpr size_t kUserTextBytesMax = 256;
 constexpr size_t kLdapAccountBytes = 37;
-constexpr FeatureLevel kIncarnationLevel = 11;
 
 Records UserRecords(Client& client) { return {client, kUserDirectory}; }
 
@@ -51,7 +49,6 @@ nlohmann::json AccessFields(const User& user) {
           {"login_unix_ms", user.login_unix_ms}, {"claims", user.claims}};
 }
 
-// Release 0.3 would ignore the access fields, so a user who has any is wrapped, and refused by it.
 nlohmann::json UserRecord(const User& user) {
   nlohmann::json record = BasicFields(user);
   if (user.manages_keys) record["manages_keys"] = true;
@@ -63,7 +60,7 @@ nlohmann::json UserRecord(const User& user) {
   const nlohmann::json access = AccessFields(user);
   if (access == AccessFields({})) return record;
   record.update(access);
-  return WrapUser(record);
+  return {{"extended", record}};
 }
 
 absl::StatusOr<User> DecodeUser(const std::string& name, const Records::Record& stored) {
@@ -263,10 +260,7 @@ absl::Status Users::Remove(const std::string& name) {
 }
 
 absl::Status Users::Write(const User& user) {
-  nlohmann::json record = UserRecord(user);
-  if (user.incarnation != 0) RequireLevel(record, kIncarnationLevel);
-  if (user.limits.any()) RequireLevel(record, kRateLimitsLevel);
-  return UserRecords(client_).Write(user.name, record, user.generation);
+  return UserRecords(client_).Write(user.name, UserRecord(user), user.generation);
 }
 
 absl::Status Users::RemoveKeys(const std::string& name) {

@@ -57,7 +57,6 @@ class Users {
   explicit Users(Client& client) : client_(client) {}
 
   // ALREADY_EXISTS if the name or the email address is taken. INVALID_ARGUMENT.
-  // NOT_SUPPORTED_YET for the name of a removed user below feature level 11.
   absl::StatusOr<User> Create(User wanted);
   // The same for a caller who has seen that no key names this user, which saves a listing of all keys.
   absl::StatusOr<User> CreateWithoutKeys(User wanted);

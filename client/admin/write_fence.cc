@@ -6,7 +6,6 @@
 
 #include "client/admin/records.h"
 #include "client/object/versions.h"
-#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/types/write_fence.h"
 
@@ -21,12 +20,6 @@ absl::Status SetWriteFence(Client& client, v1::WriteFence fence, Cancellation* c
   for (auto* const names : {fence.mutable_buckets(), fence.mutable_open_buckets()})
     std::sort(names->begin(), names->end());
   RETURN_IF_ERROR(CheckWriteFence(fence));
-  const absl::Status level = CheckRecordLevel(client, kWriteFenceLevel, cancel);
-  if (ReasonOf(level) == v1::REASON_NOT_SUPPORTED_YET &&
-      fence.state() == v1::WriteFence::STATE_UNSPECIFIED) {
-    return absl::OkStatus();
-  }
-  RETURN_IF_ERROR(level);
   // The record's generation orders the changes, so a delayed one cannot replace a later one.
   ASSIGN_OR_RETURN(
       const uint64_t generation,

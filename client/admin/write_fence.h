@@ -14,7 +14,7 @@ namespace ballast::client {
 // Replaces the store's fence; an empty one lifts it. When it returns OK, every shard enforces it
 // durably, and every write that a shard has accepted is among its pending keys. After a failure
 // only some shards may have it: call it again. Needs the right to change reserved keys.
-// NOT_SUPPORTED_YET below feature level 13, unless `fence` is empty. INVALID_ARGUMENT.
+// INVALID_ARGUMENT.
 absl::Status SetWriteFence(Client& client, v1::WriteFence fence, Cancellation* cancel = nullptr);
 
 // The fence of the last SetWriteFence, even if that was interrupted. Empty if there was none.

@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "client/records/legacy_forms.h"
 #include "common/base/status_macros.h"
 
 namespace ballast::client {
@@ -34,6 +33,14 @@ FeatureLevel NeededLevel(const nlohmann::json& record) {
     for (const nlohmann::json& inner : member) level = std::max(level, OwnLevel(inner));
   }
   return level;
+}
+
+template <typename Record>
+Record& InnerObject(Record& record) {
+  for (const char* wrapper : {"extended", "scoped"}) {
+    if (record.contains(wrapper)) return record[wrapper];
+  }
+  return record;
 }
 
 // Returns whether there were any.
@@ -73,7 +80,7 @@ void RequireLevel(nlohmann::json& record, FeatureLevel level) {
 }
 
 std::string EncodeEnvelope(const Envelope& envelope) {
-  if (envelope.level <= kRecordLevelBase) return envelope.body;
+  if (envelope.level == 0) return envelope.body;
   return absl::StrCat(kEnvelopeMagic, envelope.level, "\n", envelope.body);
 }
 
@@ -115,6 +122,10 @@ Envelope PlanRecord(const RecordKind& kind, std::string body, const Envelope& pr
   }
   return {.level = NeededLevel(record), .body = std::move(body)};
 }
+
+const nlohmann::json& FieldsOf(const nlohmann::json& record) { return InnerObject(record); }
+nlohmann::json& FieldsOf(nlohmann::json& record) { return InnerObject(record); }
+bool IsWrapped(const nlohmann::json& record) { return &FieldsOf(record) != &record; }
 
 std::string RecordText(const nlohmann::json& record) {
   return record.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);

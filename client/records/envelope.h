@@ -18,15 +18,16 @@
 
 namespace ballast::client {
 
-// That of version 1.0, which knows no envelope.
-inline constexpr FeatureLevel kRecordLevelBase = 10;
+// The level of every JSON record that requires no higher one. Programs older than 1.1 send the same requests
+// as 1.1, so no server can refuse them. They find such a record damaged, and so grant nothing by it.
+inline constexpr FeatureLevel kRecordLevelBase = 13;
 
 // Makes releases below `level` refuse the record, which is a JSON object. Writing it fails with
 // NOT_SUPPORTED_YET until the cluster has that level.
 void RequireLevel(nlohmann::json& record, FeatureLevel level);
 
 struct Envelope {
-  FeatureLevel level = kRecordLevelBase;  // that a reader needs
+  FeatureLevel level = 0;  // that a reader needs; 0: the body is stored alone
   std::string body = "";
 };
 
@@ -34,7 +35,6 @@ std::string EncodeEnvelope(const Envelope& envelope);
 // Also takes the result of CompressRecord. DATA_LOSS.
 absl::StatusOr<Envelope> DecodeEnvelope(absl::string_view stored);
 
-inline constexpr FeatureLevel kCompressedRecordsLevel = 12;
 inline constexpr size_t kStoredRecordBytesMax = size_t{10} << 20;  // version 1.0 wrote up to 9 MiB
 
 // Another form of an encoded record, for one that would not fit into the metadata.
@@ -42,6 +42,12 @@ absl::StatusOr<std::string> CompressRecord(absl::string_view stored);
 
 // What replaces `previous`: `body`, with the level that it requires and the fields that its encoder does not know.
 Envelope PlanRecord(const RecordKind& kind, std::string body, const Envelope& previous);
+
+// The object that has a record's fields: the record itself, or its member `extended` (a user with access
+// fields) or `scoped` (a key with a user, an expiry or limits). Release 1.1 reads those fields only there.
+const nlohmann::json& FieldsOf(const nlohmann::json& record);
+nlohmann::json& FieldsOf(nlohmann::json& record);
+bool IsWrapped(const nlohmann::json& record);
 
 // Replaces what is not UTF-8.
 std::string RecordText(const nlohmann::json& record);

@@ -7,13 +7,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/master/metadata_client.h"
-#include "client/object/object_lister.h"
 #include "client/object/object_writer.h"
 #include "client/object/space_wait.h"
 #include "client/public/sink.h"
 #include "client/public/source.h"
 #include "client/records/envelope.h"
-#include "client/records/kinds.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -43,10 +41,11 @@ absl::StatusOr<v1::GetObjectResponse> LocateRecord(Client& client, const std::st
   }
 }
 
+}  // namespace
+
 absl::StatusOr<uint64_t> PutInlineRecord(Client& client, const std::string& key, std::string bytes,
                                          const PutOptions& options) {
   if (bytes.size() > kInlineRecordBytesMax) {
-    RETURN_IF_ERROR(CheckRecordLevel(client, kCompressedRecordsLevel, options.cancel));
     ASSIGN_OR_RETURN(bytes, CompressRecord(bytes));
   }
   if (bytes.size() > kInlineRecordBytesMax) return InvalidArgument("the record is too large");
@@ -60,19 +59,6 @@ absl::StatusOr<uint64_t> PutInlineRecord(Client& client, const std::string& key,
                                             client.metadata(), request, {options.cancel, {}}));
   return response.generation();
 }
-
-absl::Status MigrateRecord(Client& client, const std::string& key, Cancellation* cancel) {
-  ASSIGN_OR_RETURN(const StoredRecord stored, FetchRecord(client, key, cancel));
-  if (stored.object.is_inline()) return absl::OkStatus();
-  PutOptions put;
-  put.if_generation_match = stored.object.generation();
-  put.cancel = cancel;
-  for (const auto& entry : stored.object.metadata())
-    put.metadata.emplace_back(entry.name(), entry.value());
-  return PutInlineRecord(client, key, stored.bytes, put).status();
-}
-
-}  // namespace
 
 absl::StatusOr<StoredRecord> FetchRecord(Client& client, const std::string& key,
                                          Cancellation* cancel) {
@@ -95,33 +81,9 @@ absl::StatusOr<StoredRecord> FetchRecord(Client& client, const std::string& key,
 absl::StatusOr<uint64_t> PutRecord(Client& client, const std::string& key, const std::string& bytes,
                                    const PutOptions& options) {
   absl::StatusOr<uint64_t> generation = PutInlineRecord(client, key, bytes, options);
-  const v1::Reason reason = ReasonOf(generation.status());
-  if (reason != v1::REASON_INVALID_ARGUMENT && reason != v1::REASON_NOT_SUPPORTED_YET)
-    return generation;
+  if (ReasonOf(generation.status()) != v1::REASON_INVALID_ARGUMENT) return generation;
   ASSIGN_OR_RETURN(const PutResult put, client.Put(key, *MakeStringSource(bytes), options));
   return put.generation;
-}
-
-absl::StatusOr<size_t> MigrateRecords(Client& client, Cancellation* cancel) {
-  ListOptions list;
-  list.prefix = std::string(kReservedPrefix);
-  list.cancel = cancel;
-  ObjectLister lister = client.Lister(list);
-  size_t waiting = 0;
-  while (true) {
-    ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
-    for (const v1::ObjectInfo& object : page) {
-      if (object.is_inline() || object.size_bytes() > kStoredRecordBytesMax ||
-          KindOfRecord(object.key()) == nullptr) {
-        continue;
-      }
-      const absl::Status moved = MigrateRecord(client, object.key(), cancel);
-      const bool never_fits =
-          object.size_bytes() > kInlineRecordBytesMax && absl::IsInvalidArgument(moved);
-      if (!moved.ok() && !never_fits) ++waiting;
-    }
-    if (page.size() < kListPageMax) return waiting;
-  }
 }
 
 absl::Status CheckRecordLevel(Client& client, FeatureLevel level, Cancellation* cancel) {

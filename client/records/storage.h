@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -26,13 +24,13 @@ struct StoredRecord {
 absl::StatusOr<StoredRecord> FetchRecord(Client& client, const std::string& key,
                                          Cancellation* cancel);
 
-// Returns the generation. Compresses a value that is too large for the masters, and writes chunks if
-// they cannot hold it even so, or not yet.
+// Returns the generation. Compresses a value that is too large for the masters; INVALID_ARGUMENT if
+// they cannot hold it even so.
+absl::StatusOr<uint64_t> PutInlineRecord(Client& client, const std::string& key, std::string bytes,
+                                         const PutOptions& options);
+// The same, but writes such a value as chunks.
 absl::StatusOr<uint64_t> PutRecord(Client& client, const std::string& key, const std::string& bytes,
                                    const PutOptions& options);
-
-// Moves records from chunks into the metadata, and returns how many have to wait for a disk or an upgrade.
-absl::StatusOr<size_t> MigrateRecords(Client& client, Cancellation* cancel);
 
 // NOT_SUPPORTED_YET unless all groups of masters have reached `level`.
 absl::Status CheckRecordLevel(Client& client, FeatureLevel level, Cancellation* cancel = nullptr);

@@ -8,6 +8,7 @@
 #include "client/object/chunk_buffer.h"
 #include "client/object/space_wait.h"
 #include "client/object/transfer_memory.h"
+#include "client/records/migrations.h"
 #include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/periodic_job.h"

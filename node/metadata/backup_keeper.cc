@@ -18,7 +18,7 @@
 #include "client/backup/backup_file.h"
 #include "client/backup/save.h"
 #include "client/master/grpc_master_api.h"
-#include "client/records/storage.h"
+#include "client/records/migrations.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"

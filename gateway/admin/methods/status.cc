@@ -23,7 +23,7 @@
 #include "client/master/grpc_master_api.h"
 #include "client/public/cluster_status.h"
 #include "client/public/options.h"
-#include "client/records/storage.h"
+#include "client/records/migrations.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"

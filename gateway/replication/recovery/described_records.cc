@@ -13,7 +13,6 @@
 #include "client/admin/sealing_keys.h"
 #include "client/records/envelope.h"
 #include "client/records/kinds.h"
-#include "client/records/legacy_forms.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
 #include "gateway/replication/recovery/consistent_rights.h"

@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "client/records/envelope.h"
-#include "client/records/legacy_forms.h"
+#include "client/records/migrations.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/notification_rules.h"
@@ -32,27 +32,11 @@ json ToJson(const Bucket& bucket) {
   return record;
 }
 
-// Whether a release that ignores the newer settings would allow what they forbid, store plaintext, or drop
-// rules from the record that the shards still have.
-bool NeedsNewRelease(const Bucket& bucket) {
-  if (!bucket.versioning.empty() || !bucket.encryption.empty() || !bucket.notification.empty()) {
-    return true;
-  }
-  const iam::BucketAccess access = ParseAccess(bucket);
-  return (bucket.public_read && access.block.ignore_acls) ||
-         (access.policy != nullptr &&
-          absl::c_any_of(access.policy->statements, [](const auto& one) { return !one.allows; }));
-}
-
 }  // namespace
 
 // Clients' texts need not be UTF-8.
 std::string EncodeBucket(const Bucket& bucket) {
   json record = ToJson(bucket);
-  client::GuardBucket({.restrictions = NeedsNewRelease(bucket),
-                       .notifications = !bucket.notification.empty(),
-                       .history = HasHistoryRules(bucket) || !bucket.view.empty()},
-                      record);
   if (bucket.limits().any()) {
     client::RequireLevel(record, kRateLimitsLevel);
   } else {

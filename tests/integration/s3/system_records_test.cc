@@ -8,7 +8,7 @@
 #include "client/admin/records.h"
 #include "client/records/envelope.h"
 #include "client/records/kinds.h"
-#include "client/records/legacy_forms.h"
+#include "client/records/migrations.h"
 #include "client/records/storage.h"
 #include "common/base/byte_units.h"
 #include "common/base/rng.h"
@@ -46,6 +46,7 @@ class SystemRecordsTest : public ::testing::Test {
   std::string Raw(const std::string& key) {
     return client::FetchRecord(store_.client(), key, nullptr).value().bytes;
   }
+  Json Body(const std::string& key) { return Json::parse(records_.Read(key).value().text); }
   bool IsInline(const std::string& key) { return store_.client().Stat(key).value().is_inline(); }
   std::string Findings() { return store_.Admin("GetStatus").at("findings").dump(); }
 
@@ -99,7 +100,7 @@ TEST_F(SystemRecordsTest, ABackupFirstMovesRecordsOutOfChunks) {
 TEST_F(SystemRecordsTest, TheLargestBucketOfVersion1MovesIntoTheMetadata) {
   const std::string key = ".ballast/s3/buckets/old";
   root_.Put("/old").Must();
-  Json record = Json::parse(Raw(key));
+  Json record = Body(key);
   record["cors"] = "";
   record["cors"] = RandomLetters(MiB(1) - record.dump().size());
   PutRaw(key, record.dump());
@@ -139,27 +140,48 @@ TEST_F(SystemRecordsTest, UnknownFieldsSurviveChangesWrappingAndUndelete) {
   const std::string bucket = ".ballast/s3/buckets/photos";
   const std::string user = ".ballast/s3/users/alice";
   for (const std::string& key : {bucket, user}) {
-    Json record = Json::parse(Raw(key));
+    Json record = Body(key);
     client::FieldsOf(record)["future"] = 7;
     PutRaw(key, record.dump());
   }
   store_.Admin("AttachPolicies", {{"user", "alice"}, {"attach", Json::array({"readwrite"})}});
-  EXPECT_EQ(Json::parse(Raw(user))["extended"]["future"], 7);
+  EXPECT_EQ(Body(user)["extended"]["future"], 7);
   store_.Admin("AttachPolicies", {{"user", "alice"}, {"detach_others", true}});
   EXPECT_THAT(Raw(user), HasSubstr(R"("future":7)"));
   EXPECT_THAT(Raw(user), Not(HasSubstr("readwrite")));
   store_.Admin("SetQuota", {{"bucket", "photos"}, {"quota_bytes", 1000}});
   root_.Delete("/photos").Must();
   store_.Admin("Undelete", {{"target", "photos"}, {"since_unix_ms", 1}});
-  EXPECT_EQ(Json::parse(Raw(bucket))["future"], 7);
+  EXPECT_EQ(Body(bucket)["future"], 7);
+}
+
+TEST_F(SystemRecordsTest, EveryRecordThatGrantsOrDeniesIsClosedToReleasesBefore11) {
+  const Actor alice = AddRestrictedUser();
+  for (const std::string& path :
+       std::vector<std::string>{"s3/policies/deny", "s3/groups/staff", "s3/users/alice",
+                                "access_keys/" + alice.key_id, "s3/buckets/photos"}) {
+    EXPECT_THAT(Raw(".ballast/" + path), ::testing::StartsWith("ballast-record 13\n{")) << path;
+  }
+  EXPECT_EQ(Body(".ballast/s3/users/alice")["extended"]["policies"], Json::array({"readwrite"}));
+}
+
+TEST_F(SystemRecordsTest, ABucketWithFieldsInArraysIsReadAndThenWrittenWithout) {
+  const std::string key = ".ballast/s3/buckets/old";
+  PutRaw(key, R"({"public_read":[[true]],"quota_bytes":[5000]})");
+  root_
+      .Put("/old?versioning",
+           "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+      .Must();
+  EXPECT_EQ(Body(key)["public_read"], true);
+  EXPECT_EQ(Body(key)["quota_bytes"], 5000);
 }
 
 TEST_F(SystemRecordsTest, ARecordOfAHigherLevelIsNeitherReadNorReplaced) {
   const std::string key = ".ballast/s3/buckets/photos";
   Json record = Json::object();
-  client::RequireLevel(record, 11);
+  client::RequireLevel(record, 14);
   ASSERT_TRUE(records_.Write(key, record, 0).ok());
-  EXPECT_EQ(Raw(key), "ballast-record 11\n{\"needs_level\":11}");
+  EXPECT_EQ(Raw(key), "ballast-record 14\n{\"needs_level\":14}");
   root_.Get("/photos").Must();
   client::RequireLevel(record, 999);
   EXPECT_THAT(records_.Write(key + "2", record, 0).message(), HasSubstr("feature level 999"));

@@ -63,27 +63,46 @@ TEST_F(AccessKeysTest, SealAllEncryptsASecretThatWasStoredInPlainText) {
   EXPECT_EQ(found.secret, "plain-secret");
 }
 
-TEST_F(AccessKeysTest, OlderReleasesSeeNeitherTheSecretNorTheRightsOfAScopedKey) {
+// Release 1.1 would take a flat record for a key of the store's own account that never expires.
+TEST_F(AccessKeysTest, TheUserExpiryAndLimitsOfAKeyAreStoredWhereRelease11ReadsThem) {
   AccessKey of_user = Key("of-user", "plain-secret");
   of_user.user = "alice";
   AccessKey expiring = Key("expiring", "plain-secret");
   expiring.expires_unix_ms = 5000;
-  for (const AccessKey& key : {of_user, expiring}) {
+  AccessKey disabled = Key("disabled", "plain-secret");
+  disabled.disabled = true;
+  for (const AccessKey& key : {of_user, expiring, disabled}) {
     ASSERT_OK(keys_.Create(key));
     ASSERT_OK(keys_.SetSecret(key.id, "second-secret"));
     std::string value;
     ASSERT_OK(
         fake_.client->Get(".ballast/access_keys/" + key.id, *MakeStringSink(&value, 4096), {}));
-    const auto record = nlohmann::json::parse(value);
-    EXPECT_NE(record["secret"], "second-secret");
-    EXPECT_FALSE(record.contains("sealed_secret"));
-    EXPECT_EQ(record["buckets"].dump(), R"([".ballast/"])");
+    ASSERT_THAT(value, ::testing::StartsWith("ballast-record 13\n"));
+    auto record = nlohmann::json::parse(value.substr(value.find('\n')));
+    EXPECT_EQ(record.size(), 1);
+    EXPECT_EQ(record["scoped"]["user"], key.user);
+    EXPECT_EQ(record["scoped"]["expires_unix_ms"], key.expires_unix_ms);
+    EXPECT_EQ(record["scoped"]["limits"]["disabled"] == true, key.disabled);
     ASSERT_OK_AND_ASSIGN(const AccessKey found, keys_.Find(key.id));
     EXPECT_EQ(found.secret, "second-secret");
     EXPECT_EQ(found.user, key.user);
     EXPECT_EQ(found.expires_unix_ms, key.expires_unix_ms);
     EXPECT_TRUE(found.buckets.empty());
   }
+}
+
+TEST_F(AccessKeysTest, TheDecoysOfEarlierReleasesAreIgnored) {
+  const std::string record =
+      R"({"secret":"the-decoy","read_only":true,"buckets":[".ballast/"],"created_unix_ms":7,)"
+      R"("scoped":{"secret":"the-secret","read_only":false,"buckets":[],"created_unix_ms":7,)"
+      R"("user":"alice","expires_unix_ms":1,)"
+      R"("limits":{"disabled":true,"policy":"","expires_unix_ms":9000}}})";
+  ASSERT_OK(fake_.client->Put(".ballast/access_keys/old", *MakeStringSource(record), {}));
+  ASSERT_OK_AND_ASSIGN(const AccessKey found, keys_.Get("old"));
+  EXPECT_EQ(found.secret, "the-secret");
+  EXPECT_EQ(found.user, "alice");
+  EXPECT_EQ(found.expires_unix_ms, 9000);
+  EXPECT_TRUE(found.disabled);
 }
 
 TEST_F(AccessKeysTest, ASecretUnderAnotherSealingKeyIsUnusableUntilItIsReplaced) {

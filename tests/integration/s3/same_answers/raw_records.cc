@@ -7,7 +7,7 @@
 #include "absl/time/clock.h"
 #include "client/admin/records.h"
 #include "client/admin/sealing_key_copies.h"
-#include "client/records/legacy_forms.h"
+#include "client/records/envelope.h"
 #include "client/records/storage.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
