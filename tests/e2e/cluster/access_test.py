@@ -140,7 +140,8 @@ class CredentialsTest(MachinesCase):
         self.assertEqual(self.client.output("ballast", "get", "notes", "-", env=credentials), data)
         for command in (["machine", "add"], ["key", "create"], ["settings", "--grace=1s"],
                         ["machine", "remove", "node"], ["backup", "file"],
-                        ["credentials", "--role=administrator", "--out=more"], ["get", KEY_OBJECT, "-"], ["rm", KEY_OBJECT], ["put", "-", KEY_OBJECT]):
+                        ["credentials", "--role=administrator", "--out=more"],
+                        ["get", KEY_OBJECT, "-"], ["rm", KEY_OBJECT], ["put", "-", KEY_OBJECT]):
             with self.subTest(command):
                 self.assert_refused(self.ballast(credentials, *command))
         self.assert_refused(self.ballast({}, "get", "notes", "-"))

@@ -137,7 +137,7 @@ class LoginTest(ConsoleCase):
         self.stop()
         lines = [json.loads(line) for line in (self.scratch / "audit").read_text().splitlines()]
         self.assertCountEqual([line.get("detail") for line in lines],  # a line is written after its response
-                              [None, f"created {key['id']}", f"access key {key['id']}", None])
+                              [None, f"{{}} created {key['id']}", f"access key {key['id']}", None])
 
     def test_requests_from_other_pages_change_nothing(self):
         page = self.serve()

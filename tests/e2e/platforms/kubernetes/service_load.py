@@ -77,14 +77,11 @@ class ServiceLoad(Load):
         self.verify(Service(self.url))
 
     @contextlib.contextmanager
-    def during(self, step, may_fail=False):
-        """Runs the clients during the block, and then verifies all objects. With `may_fail`, a request may get an error
-        or no response, but not wrong data."""
+    def during(self, step):
+        """Runs the clients during the block, and then verifies all objects."""
         begin, requests, self.slow_uploads = time.monotonic(), self.requests(), 0
         for kind in [Client] * QUICK_CLIENTS + [SlowClient] * SLOW_CLIENTS:
             client = kind(self, Service(self.url), seed=len(self._started))
-            if may_fail:
-                client.released.set()
             self._clients[client.machine] = client
             self._started.append(client)
             client.start()
