@@ -4,7 +4,6 @@
 import base64
 import hashlib
 import hmac
-import json
 
 import grpc
 from cryptography import x509
@@ -15,6 +14,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.x509.oid import NameOID
 
 from cluster_case import CALL_SECONDS
+from system_records import fields_of
 
 PEM = serialization.Encoding.PEM
 
@@ -36,7 +36,7 @@ def unseal(key, context, sealed):
 
 
 def unseal_record(key, name, text):
-    record = json.loads(text)
+    record = fields_of(text)
     if "sealed_secrets" in record:
         return unseal(key, name, base64.b64decode(record["sealed_secrets"]))
     return unseal(key, "access key " + name.rsplit("/", 1)[1], base64.b64decode(record["sealed_secret"]))

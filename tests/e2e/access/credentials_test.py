@@ -124,14 +124,11 @@ class CredentialsTest(AccessCase):
         self.cli("put", "-", "access", stdin="x")
         self.assertEqual(self.cli("explain", "access")["object"]["key"], "access")
 
-    def test_a_bucket_with_a_deny_is_stored_so_that_older_releases_refuse_it(self):
+    def test_a_policy_for_one_key_leaves_a_public_bucket_listable(self):
         bucket = self.new_bucket(ACL="public-read")
-        for effect, stored in (("Deny", [True]), ("Allow", True)):
+        for effect in ("Deny", "Allow"):
             self.root.put_bucket_policy(
                 Bucket=bucket, Policy=policy(statement(effect, "s3:GetObject", f"{bucket}/a", Principal="*")))
-            file = self.scratch / f"{effect}.json"
-            self.cli("get", f".ballast/s3/buckets/{bucket}", file)
-            self.assertEqual(json.loads(file.read_text())["public_read"], stored)
             self.assertEqual(error_code(self.anonymous.list_objects, Bucket=bucket), "ok")
 
 

@@ -8,6 +8,7 @@ from access_case import AccessCase, policy, statement
 from cluster_case import poll_until
 from endpoints_case import error_code
 from raw_client import RawClient
+from system_records import fields_of
 
 ROLE = {"RoleArn": "arn:aws:iam:::role/ignored", "RoleSessionName": "ignored"}
 EVERYTHING = statement("Allow", "s3:*", "*")
@@ -30,7 +31,7 @@ class EffectsTest(AccessCase):
         self.assertEqual(error_code(self.assume, key=self.root_key, Policy=policy(useless)), "MalformedPolicyDocument")
 
         record = f".ballast/s3/buckets/{bucket}"
-        self.put(record, json.dumps({**json.loads(self.get(record)), "policy": text}).encode())
+        self.put(record, json.dumps({**fields_of(self.get(record)), "policy": text}).encode())
         self.cluster.restart_process("s3gateway")
         self.assert_becomes("ok", lambda: error_code(self.anonymous.get_object, Bucket=bucket, Key="k"))
         self.assertIn("warning: statement 1", self.cluster.ballast("policy", "get", "--bucket", bucket).stderr)

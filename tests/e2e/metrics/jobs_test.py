@@ -12,6 +12,7 @@ from botocore.config import Config
 from cluster_case import CALL_SECONDS, poll_until
 from disk_case import KEY, SECRET, DiskCase
 from scrapes import Scrape, metrics_url
+from system_records import fields_of
 
 FLAGS = ("--lifecycle-interval", "20ms", "--metrics-address", "127.0.0.1:0")
 RECORD = ".ballast/s3/buckets/blocked"
@@ -51,7 +52,7 @@ class JobsTest(DiskCase):
         s3.put_object(Bucket="healthy", Key="k")
         self.assertEqual(self.findings(), [])
 
-        record = json.loads(self.call("ballast", "get", RECORD, "-"))
+        record = fields_of(self.call("ballast", "get", RECORD, "-"))
         self.store_record({**record, "rules_pending": True, "notification": "<malformed"})
         s3.put_bucket_lifecycle_configuration(Bucket="healthy", LifecycleConfiguration=EXPIRE_ALL)
         gateways = [self.start_gateway() for _ in range(2)]

@@ -16,6 +16,7 @@ from conda_tools import find, needs
 from local_cluster import free_ports
 from receiver import Receiver, rule, subscribe
 from switch_case import BALLASTD, ROOT, SwitchCase, root_variables
+from system_records import fields_of
 
 RECORD = ".ballast/access_keys/.config/server"
 TOKEN = "token-of-the-receiver"
@@ -90,7 +91,7 @@ class ConfigTest(ConfigCase):
         self.audit.respond_with(200)
         self.wait_until(lambda: "changed api audit_webhook:siem" in json.dumps(self.audit.bodies), "its repetition")
         self.assertNotIn(TOKEN, json.dumps(self.audit.bodies))
-        self.assertEqual([name for name in json.loads(self.call("ballast", "get", RECORD, "-")) if "secret" in name],
+        self.assertEqual([name for name in fields_of(self.call("ballast", "get", RECORD, "-")) if "secret" in name],
                          ["sealed_secrets"])
         self.call("ballast", "backup", "store.backup")
         self.admin("RestartNodes")

@@ -12,6 +12,7 @@ from openid_case import ROOT, Browser, Credentials, OpenIdCase, eventually
 from admin_case import HttpCaller
 from console_case import console_url
 from store_case import BALLASTD, StoreCase
+from system_records import fields_of
 
 
 class LoginTest(OpenIdCase):
@@ -201,7 +202,7 @@ class RecordTest(StoreCase):
         self.start(BALLASTD, "disk", **variables)
 
     def record(self):
-        return json.loads(self.call("ballast", "get", self.RECORD, "-"))
+        return fields_of(self.call("ballast", "get", self.RECORD, "-"))
 
     def write_record(self, record):
         (self.scratch / "record").write_text(json.dumps(record))

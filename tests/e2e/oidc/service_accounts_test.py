@@ -9,6 +9,7 @@ from mock_provider import MockProvider, SigningKey, openssl
 from openid_case import ROOT, Credentials, StsCaller, eventually
 
 from store_case import BALLASTD, StoreCase
+from system_records import fields_of
 
 KEYS = "/openid/v1/jwks"
 RECORD = ".ballast/access_keys/.openid/kubernetes"
@@ -77,7 +78,7 @@ class ServiceAccountsTest(StsCaller, StoreCase):
         # The store's own token is not for the provider that takes over the name.
         self.call("ballast", "openid", "add", self.name, "--replace", "--client-id", "other",
                   "--config-url", people.config_url)
-        self.assertNotIn("pod_directory", json.loads(self.call("ballast", "get", RECORD, "-")))
+        self.assertNotIn("pod_directory", fields_of(self.call("ballast", "get", RECORD, "-")))
 
     def test_running_sessions_follow_the_rules_and_need_no_api_server(self):
         self.serve("shop/kept=readwrite;shop/narrowed=readwrite;shop/removed=readwrite")

@@ -17,6 +17,7 @@ from mock_provider import CLIENT_ID, CLIENT_SECRET, MockProvider, SigningKey, en
 from openid_case import Credentials, OpenIdCase, eventually
 
 from console_case import fetch
+from system_records import fields_of
 
 
 class StsTest(OpenIdCase):
@@ -229,7 +230,7 @@ class StsTest(OpenIdCase):
         self.admin("PutOpenIdProvider", name=self.name, config_url=self.provider.config_url, client_id=CLIENT_ID,
                    client_secret=CLIENT_SECRET, replace=True)
         record = f".ballast/access_keys/.openid/{self.name}"
-        stored = json.loads(self.store.call("ballast", "get", record, "-"))
+        stored = fields_of(self.store.call("ballast", "get", record, "-"))
         self.assertNotIn(CLIENT_SECRET.encode(), base64.b64decode(stored["sealed_secrets"]))
         self.assertNotIn("openid", self.store.call("ballast", "key", "list").replace("openid-login", ""))
         details = [line.get("detail") for line in self.store.audited("end-of-secrets")]

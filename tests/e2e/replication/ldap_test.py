@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The mappings and keys of directory users at a standby copy."""
 
-import json
 import unittest
 
 from cluster_case import CALL_SECONDS, full_only, poll_until
 from faulty_proxy import FaultyProxy
 from ldap_server import LdapServer, assume_role
+from system_records import fields_of
 from whole_store import SECRET, WholeStoreCase, outcome, policy
 
 
@@ -44,7 +44,7 @@ class LdapTest(WholeStoreCase):
         self.attach(self.home, user=self.carol)
         self.home.wait()
         self.assertEqual(self.mappings(self.away), {})
-        entry = json.loads(self.away.run("get", f".ballast/s3/standby/entries/mapping/group {self.staff}", "-"))
+        entry = fields_of(self.away.run("get", f".ballast/s3/standby/entries/mapping/group {self.staff}", "-"))
         self.assertEqual(entry["mapping"],
                          {"dn": self.staff, "group": True, "only_allows": True, "policies": {"names": ["readwrite"]}})
         self.home.kill()
@@ -95,7 +95,7 @@ class LdapTest(WholeStoreCase):
                 ("second", "writeonly", "s3:*", False), ("second", "barred", "s3:*", True)):
             self.send(self.away, source, {**staff, self.bob: of_bob} if of_bob else staff, denied)
             self.assertEqual("may deny" in warnings(), lacks, (source, of_bob, denied))
-        entry = json.loads(self.away.run("get", f".ballast/s3/standby/entries/mapping/user {self.bob}", "-"))
+        entry = fields_of(self.away.run("get", f".ballast/s3/standby/entries/mapping/user {self.bob}", "-"))
         self.assertEqual(entry["other_denies"], {"second": {
             "dn": self.bob, "group": False, "only_allows": False, "policies": {"names": ["barred"]}}})
         self.assertIn("a Deny of the source second: barred", warnings(dry_run=False))
@@ -138,7 +138,7 @@ class LdapTest(WholeStoreCase):
             self.attach(self.home, name, user=dn)
         before, sent = self.mappings(self.home), {self.staff: "readonly", self.bob: "barred"}
         self.admin(self.home, "DemoteCopy")
-        self.assertEqual(json.loads(self.home.run("get", f".ballast/s3/standby/entries/mapping/user {self.bob}", "-")),
+        self.assertEqual(fields_of(self.home.run("get", f".ballast/s3/standby/entries/mapping/user {self.bob}", "-")),
                          {"offered": True, "source": "", "state": "received"})
         self.send(self.home, "next", sent, through={"kind": "mapping", "name": f"user {self.bob}"})
         self.assertEqual(self.mappings(self.home), before)

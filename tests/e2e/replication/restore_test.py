@@ -272,7 +272,7 @@ class StoredCopyTest(RestoreCase):
         self.assertIn("site/tagged-later: its bytes at the copy are damaged", self.restore(new, copy, status=1))
         self.assertIn("open", new.listing("site"))
         self.assertRegex(new.run("get", ".ballast/s3/recovery/restore", "-"),  # later releases must resume from it
-                         r'^{"generation":"[^"]+","source":"[^"]+","stage":1,"with_deleted":false}$')
+                         r'(?m)^{"generation":"[^"]+","source":"[^"]+","stage":1,"with_deleted":false}$')
         self.assertEqual((set(self.anonymous(new).values()), self.rights(new, "alice", "site")), ({403}, "none"))
         self.assertEqual(outcome(new.s3.get_bucket_lifecycle_configuration, Bucket="site"),
                          "NoSuchLifecycleConfiguration")

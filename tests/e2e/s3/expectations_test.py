@@ -9,6 +9,7 @@ import unittest
 import unittest.mock
 
 from request_case import RequestCase, lifecycle, parse, texts
+from system_records import fields_of
 
 MINIMUM = "x-amz-transition-default-minimum-object-size"
 EXPIRES = "<ID>a</ID><Status>Enabled</Status><Filter/><Expiration><Days>9</Days></Expiration>"
@@ -29,7 +30,7 @@ class ExpectationsTest(RequestCase):
         rules = lifecycle(EXPIRES + TRANSITION)
         self.assert_error(self.send("PUT", None, "lifecycle", body=rules), 501)
         record = f".ballast/s3/buckets/{self.bucket}"
-        self.put(record, json.dumps({**json.loads(self.get(record)), "lifecycle": rules}).encode())
+        self.put(record, json.dumps({**fields_of(self.get(record)), "lifecycle": rules}).encode())
         self.ok("PUT", None, "lifecycle", body=rules.replace("<Days>9", "<Days>10"))
 
     def test_extensions_of_minio_that_are_not_carried_out_are_refused(self):

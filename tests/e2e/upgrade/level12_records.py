@@ -7,6 +7,7 @@ import subprocess
 import level6_records
 from cluster_case import poll_until
 from fixture_store import HOST
+from system_records import fields_of
 
 BUCKET_RECORD, REPORTS = ".ballast/s3/buckets/empty", ".ballast/job_reports/"
 
@@ -27,7 +28,7 @@ def write_events(store, name):
 def write_job_report(store):
     """Kills an s3gateway while its lifecycle job fails on a bucket's record."""
     record = store.read(BUCKET_RECORD)
-    store.write(BUCKET_RECORD, json.dumps({**json.loads(record), "rules_pending": True, "notification": "<"}).encode())
+    store.write(BUCKET_RECORD, json.dumps({**fields_of(record), "rules_pending": True, "notification": "<"}).encode())
     with subprocess.Popen([store.binaries / "s3gateway", "--cluster", store.shardctl, "--listen", f"{HOST}:0",
                            "--lifecycle-interval", "20ms"], stderr=subprocess.DEVNULL) as gateway:
         try:

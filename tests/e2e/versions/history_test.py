@@ -8,6 +8,7 @@ from cluster_case import poll_until, scaled
 from cluster_groups import ClusterGroups
 from endpoints_case import ENDPOINTS
 from backdating import backdated
+from system_records import fields_of
 from undo_case import UndoCase
 from versions_case import CHUNKED
 from wrong_clock import needs_wrong_clock, shifted
@@ -49,7 +50,7 @@ class HistoryTest(UndoCase):
 
     def test_an_interrupted_change_is_finished_before_it_is_reported(self):
         record = f".ballast/s3/buckets/{self.bucket}"
-        self.put(record, json.dumps({**json.loads(self.get(record)), "versioning": "Enabled",
+        self.put(record, json.dumps({**fields_of(self.get(record)), "versioning": "Enabled",
                                      "rules_pending": True}).encode())
         self.assertEqual(self.other.get_bucket_versioning(Bucket=self.bucket)["Status"], "Enabled")
         self.assertIsNotNone(self.write(b"1"))
