@@ -50,8 +50,8 @@ struct Command {
   // If an argument was s3://VIEW/...: the view's name and moment. `options` then names the view's source.
   std::string view = "";
   std::optional<v1::AsOf> as_of = std::nullopt;
-  std::optional<int> exit_code = std::nullopt;  // instead of the usual ones
-  std::shared_ptr<ObjectPath> objects = nullptr;
+  std::optional<int> exit_code = std::nullopt;    // instead of the usual ones
+  std::shared_ptr<ObjectPath> objects = nullptr;  // set with `client`
 
   bool notes_wanted() const;
   CallControl control() const { return {&cancel, std::nullopt}; }

@@ -147,16 +147,11 @@ absl::Status CheckImport(ImportArguments& arguments, client::CliOptions& cli) {
 
 void SelectUnbucketed(RemoteStore& source, Report& report, Selection& selection) {
   const auto first = source.ListKeys(kUnbucketed, "", /*versions=*/false)->Next();
-  const auto fail = [&report](absl::string_view reason) {
-    report.AddFailure(kUnbucketed, "", "",
-                      absl::StrCat("objects without a bucket cannot be listed: ", reason,
-                                   "; name the buckets to import only those"),
-                      Report::Failure::kFinal);
-  };
   if (absl::IsPermissionDenied(first.status())) {
-    fail("the source's key lacks s3:ReplicateObject");
-  } else if (ErrorCodeOf(first.status()) == "InvalidBucketName") {
-    fail("the source needs an upgrade");
+    report.AddFailure(kUnbucketed, "", "",
+                      "objects without a bucket cannot be listed: the source's key lacks "
+                      "s3:ReplicateObject; name the buckets to import only those",
+                      Report::Failure::kFinal);
   } else if (!first.ok() || first->has_value()) {
     selection[kUnbucketed] = {""};  // the import reports an error that persists
   }

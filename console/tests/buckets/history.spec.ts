@@ -7,7 +7,7 @@ const VERSIONED = { "x-amz-bucket-object-lock-enabled": "true" };
 
 test("a snapshot is created, browsed, listed, rewound to and removed", async ({ page, open, api }) => {
   await fillBucket(api, "snapped", ["kept", "docs/changed"], VERSIONED);
-  await open("/buckets/snapped/history");
+  await open("/buckets/snapped/deleted");
   await button(page, "Create snapshot").click();
   await page.getByLabel("Name").fill("Not valid");
   await button(page, "Create").click();
@@ -38,7 +38,7 @@ test("a snapshot is created, browsed, listed, rewound to and removed", async ({ 
   await page.getByRole("heading").getByRole("link", { name: "Buckets" }).click();
   await expect(page.getByRole("row", { name: /^snapped-monday/ })).toContainText("Viewsnapped in snapshot monday");
 
-  await open("/buckets/snapped/history");
+  await open("/buckets/snapped/deleted");
   await button(page, "Actions for monday").click();
   await page.getByRole("menuitem", { name: "Rewind to it" }).click();
   const rewind = dialog(page, "Rewind snapped");

@@ -6,7 +6,7 @@ import { button, dialog, fillBucket, panel, read, storedKeys, timeBetweenWrites 
 test("deleted and replaced objects are restored, and dialogs follow the window", async ({ page, open, api }) => {
   await fillBucket(api, "oops", ["<b>gone", "replaced"]);
   await api.s3("PUT", "/oops/replaced", "later");
-  await open("/buckets/oops/undo");
+  await open("/buckets/oops/deleted");
   const window = panel(page, "Undo window");
   const setWindow = async (text: string) => {
     await page.getByRole("tab", { name: "Deleted data" }).click();
@@ -54,7 +54,7 @@ test("an unversioned bucket is rewound after a preview, and comes back after its
   const time = await timeBetweenWrites();
   await api.s3("DELETE", "/back/a");
   await api.s3("PUT", "/back/c", "later");
-  await open("/buckets/back/undo");
+  await open("/buckets/back/deleted");
   await button(page, "Rewind…").click();
   const rewind = dialog(page, "Rewind back");
   await rewind.getByLabel("Time").fill("2020-01-01T00:00");

@@ -30,7 +30,6 @@
 #include "tools/ballast/cli_options.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/group_text.h"
-#include "tools/ballast/output/json_output.h"
 #include "tools/ballast/verbs.h"
 
 // group list, join, leave and weight; shards; shard move and cancel; migrations.
@@ -158,7 +157,8 @@ absl::Status RunShards(Command& command) {
       return InvalidArgument(absl::StrCat("shards are numbered 0 to ", count - 1, ", not ", shard));
   }
   const v1::QueryResponse cluster = admin::ConfigurationOf(map);
-  return PrintEither(command, ShardsJson(cluster, wanted), ShardsText(cluster, wanted));
+  return PrintEither(command, admin::CommandJson(admin::ShardMapOf(cluster, wanted), "groups"),
+                     ShardsText(cluster, wanted));
 }
 
 absl::Status RunMigrations(Command& command) {

@@ -63,13 +63,7 @@ absl::Status RunKeyRemove(Command& command, const RemovalFlags& flags) {
   request.set_id(flags.id);
   if (flags.keep_created || flags.disable_created) request.set_disable_created(!flags.keep_created);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveKeyResponse>(request));
-  if (!response.has_created()) {
-    return flags.disable_created
-               ? absl::UnimplementedError(
-                     "the key is removed, but this server's release does not know which keys it "
-                     "created; check 'ballast key list'")
-               : absl::OkStatus();
-  }
+  if (!response.has_created()) return absl::OkStatus();
   const std::string text = s3::DisabledKeysText(response.created());
   return PrintEither(command, response,
                      text.empty() ? "no other key names it as a creator\n" : text);

@@ -102,8 +102,7 @@ absl::Status RunSpace(Command& command) {
   if (!status.has_space()) {
     if (status.has_outage()) return admin::FromError(status.outage());
     return absl::UnavailableError(
-        "not every master has reported its totals; one may be busy, moving a shard or not upgraded "
-        "yet");
+        "not every master has reported its totals; one may be busy or moving a shard");
   }
   RETURN_IF_ERROR(
       PrintEither(command, status.space(), SpaceTableText(status.space(), status.capacity())));

@@ -113,10 +113,10 @@ class EndpointAdmin final : public AdminClient {
   absl::Status Foreign(int http_status) const {
     const std::string text =
         absl::StrCat(command_.endpoint->url, " responds with HTTP ", http_status);
-    absl::Status status = http_status >= 500 && http_status != 501
-                              ? absl::UnavailableError(text + "; the store may be starting")
-                              : absl::FailedPreconditionError(
-                                    text + ": it is not the S3 port of Ballast 1.0 or later");
+    absl::Status status =
+        http_status >= 500 && http_status != 501
+            ? absl::UnavailableError(text + "; the store may be starting")
+            : absl::FailedPreconditionError(text + ": it is not the S3 port of Ballast");
     status.SetPayload(kForeignPayload, absl::Cord());
     return status;
   }

@@ -106,8 +106,7 @@ class HoldClient {
              !cancel_.WaitFor(kHoldPollInterval));
     switch (response.status().code()) {
       case absl::StatusCode::kUnimplemented:
-        return absl::FailedPreconditionError(address_ +
-                                             " is not a ballastd, or runs a release without holds");
+        return absl::FailedPreconditionError(address_ + " is not a ballastd");
       case absl::StatusCode::kUnauthenticated:
         return absl::PermissionDeniedError("only root and the user of ballastd can hold its files");
       case absl::StatusCode::kUnavailable:

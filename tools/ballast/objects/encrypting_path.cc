@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/findings.h"
 #include "client/object/object_lister.h"
-#include "client/records/storage.h"
 #include "common/base/printable.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
@@ -138,13 +137,6 @@ absl::Status RunEncryptionApply(Command& command) {
         absl::StrCat("the bucket has no default encryption; run 'ballast bucket encryption ",
                      bucket.name, " on'"));
   }
-  absl::Status level = CheckRecordLevel(*command.client, kMetadataConditionLevel, &command.cancel);
-  if (ReasonOf(level) == v1::REASON_NOT_SUPPORTED_YET) {
-    return absl::FailedPreconditionError(absl::StrCat("this subcommand requires feature level ",
-                                                      kMetadataConditionLevel,
-                                                      "; finish the upgrade first"));
-  }
-  RETURN_IF_ERROR(level);
   EncryptingPath path(command);
   ObjectLister lister =
       command.client->Lister({bucket.name + "/", "", "", kListPageMax, &command.cancel});

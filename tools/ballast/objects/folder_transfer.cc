@@ -216,7 +216,7 @@ absl::Status PutFolder(Command& command) {
     PutOptions put = PutOptionsOf(command);
     put.progress = progress;
     const SteadyTime begin = RealClock().SteadyNow();
-    ASSIGN_OR_RETURN(const PutResult result, ObjectPathOf(command)->Put(key, source, put));
+    ASSIGN_OR_RETURN(const PutResult result, command.objects->Put(key, source, put));
     return PutJson(key, result, RealClock().SteadyNow() - begin);
   };
   return PutFolder(command, put_one);
@@ -233,7 +233,7 @@ absl::Status GetFolder(Command& command) {
     while (true) {
       ASSIGN_OR_RETURN(const auto objects, lister.Next(kNamesAtOnce));
       for (const v1::ObjectInfo& object : objects) {
-        RETURN_IF_ERROR(visit(ObjectPathOf(command)->Shown(object)));
+        RETURN_IF_ERROR(visit(command.objects->Shown(object)));
       }
       if (objects.size() < kNamesAtOnce) return absl::OkStatus();
     }
@@ -243,7 +243,7 @@ absl::Status GetFolder(Command& command) {
     GetOptions get = GetOptionsOf(command);
     get.progress = progress;
     const SteadyTime begin = RealClock().SteadyNow();
-    ASSIGN_OR_RETURN(const GetResult result, ObjectPathOf(command)->Get(key, sink, get));
+    ASSIGN_OR_RETURN(const GetResult result, command.objects->Get(key, sink, get));
     return GetJson(result, file, RealClock().SteadyNow() - begin);
   };
   return GetFolder(command, list_prefix, get_one);

@@ -32,10 +32,4 @@ class ObjectPath {
   Client& client_;
 };
 
-// Requires: the command has a client.
-inline std::shared_ptr<ObjectPath> ObjectPathOf(const Command& command) {
-  return command.objects != nullptr ? command.objects
-                                    : std::make_shared<ObjectPath>(*command.client);
-}
-
 }  // namespace ballast::client

@@ -81,7 +81,7 @@ absl::Status RunPut(Command& command) {
   PutOptions put = PutOptionsOf(command);
   absl::Duration took;
   ASSIGN_OR_RETURN(const PutResult result, Transfer(command, options.key, true, put, &took, [&] {
-                     return ObjectPathOf(command)->Put(options.key, *source, put);
+                     return command.objects->Put(options.key, *source, put);
                    }));
   NoteStored(command, "stored", options.key, result, took);
   return PrintEither(command, PutJson(options.key, result, took), "");
@@ -104,7 +104,7 @@ absl::Status RunGet(Command& command) {
   absl::Duration took;
   ASSIGN_OR_RETURN(const GetResult result,
                    Transfer(command, options.key, !to_terminal, get, &took,
-                            [&] { return ObjectPathOf(command)->Get(options.key, *sink, get); }));
+                            [&] { return command.objects->Get(options.key, *sink, get); }));
   if (command.notes_wanted() && options.file != "-") {
     Note(absl::StrCat("read ", PrintableKey(options.key), " into ", options.file, ": ",
                       RateText(result.delivered_bytes, took)));
@@ -122,7 +122,7 @@ absl::Status RunCp(Command& command) {
   absl::Duration took;
   ASSIGN_OR_RETURN(const CopyResult result,
                    Transfer(command, options.target_key, true, copy, &took, [&] {
-                     return ObjectPathOf(command)->Copy(options.key, options.target_key, copy);
+                     return command.objects->Copy(options.key, options.target_key, copy);
                    }));
   NoteStored(command, "copied to", options.target_key, result.put, took);
   return PrintEither(command, CopyJson(options.key, options.target_key, result, took), "");
@@ -175,7 +175,7 @@ absl::Status RunLs(Command& command) {
         continue;
       }
       --left;
-      object = ObjectPathOf(command)->Shown(object);
+      object = command.objects->Shown(object);
       if (options.null) {
         text.append(object.key()).push_back('\0');
       } else if (options.json) {
@@ -223,7 +223,7 @@ absl::Status RunStat(Command& command) {
     }
   }
   const uint64_t compressed_bytes = saved_bytes == 0 ? 0 : object.size_bytes() - saved_bytes;
-  const v1::ObjectInfo shown = ObjectPathOf(command)->Shown(object);
+  const v1::ObjectInfo shown = command.objects->Shown(object);
   return PrintEither(command, ObjectJson(shown, layouts, compressed_bytes),
                      ObjectText(shown, layouts, compressed_bytes));
 }

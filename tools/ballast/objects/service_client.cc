@@ -105,7 +105,7 @@ absl::StatusOr<std::shared_ptr<grpc::Channel>> ObjectServiceClient::FindServer()
     addresses = {given};
   }
   absl::Status failure = absl::FailedPreconditionError(
-      "encrypted objects need the object service of a server newer than version 1.0; set "
+      "encrypted objects need the object service, which no controller offers; set "
       "BALLAST_OBJECT_SERVICE to the --grpc-address of an s3gateway, or use --endpoint");
   for (const std::string& address : addresses) {
     const std::shared_ptr<grpc::Channel> channel = MakeChannel(address);

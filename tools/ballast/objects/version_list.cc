@@ -30,7 +30,7 @@ absl::Status ListVersions(Command& command) {
       after = entry.generation();
       if (IsReservedKey(entry.key()) && !IsReservedKey(options.prefix)) continue;
       --left;
-      const v1::ObjectInfo shown = ObjectPathOf(command)->Shown(entry);
+      const v1::ObjectInfo shown = command.objects->Shown(entry);
       text += options.json ? ObjectJson(shown) + "\n" : VersionLine(shown);
     }
     RETURN_IF_ERROR(Print(text));

@@ -12,8 +12,7 @@
 
 namespace ballast::client {
 
-// What `ballast` prints for people of groups and their shards. Pure: text out of values. JSON:
-// json_output.h.
+// What `ballast` prints for people of groups and their shards. Pure: text out of values.
 
 // Each group with its masters, its weight and the number of its shards, and what is on its way to and from it.
 std::string GroupsText(const v1::QueryResponse& cluster);

@@ -1,28 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/ballast/output/json_output.h"
 
-#include <algorithm>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <set>
-#include <utility>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "client/admin/maintenance_client.h"
-#include "client/public/cluster_status.h"
 #include "client/public/operations.h"
 #include "common/types/buckets.h"
-#include "gateway/admin/command_json.h"
 #include "gateway/admin/message_json.h"
-#include "gateway/admin/views.h"
 #include "gateway/s3/model/version_ids.h"
 #include "protos/common.pb.h"
 #include "protos/master_service.pb.h"
-#include "protos/shardctl_service.pb.h"
 #include "protos/versions.pb.h"
 
 namespace ballast::client {
@@ -85,20 +75,12 @@ std::string ObjectJson(const v1::ObjectInfo& object) {
                                  : Object(object));
 }
 
-std::string ObjectJson(const v1::ObjectInfo& object, const std::set<std::string>& layouts) {
-  return ObjectJson(object, layouts, 0);
-}
-
 std::string ObjectJson(const v1::ObjectInfo& object, const std::set<std::string>& layouts,
                        uint64_t compressed_bytes) {
   Json json = Object(object);
   if (!layouts.empty()) json["layouts"] = layouts;
   if (compressed_bytes != 0) json["compressed_bytes"] = compressed_bytes;
   return Dump(json);
-}
-
-std::string ExplanationJson(const v1::ExplainResponse& explanation) {
-  return admin::CommandJson(explanation);
 }
 
 std::string PutJson(const std::string& key, const PutResult& result, absl::Duration took) {
@@ -139,46 +121,6 @@ std::string RemovedJson(const std::string& key, uint64_t generation, const absl:
     return Dump({{"key", key}, {"removed", false}, {"error", Error(status)}});
   }
   return Dump({{"key", key}, {"removed", true}, {"generation", generation}});
-}
-
-std::string StatusJson(const ClusterStatus& status,
-                       const std::vector<MaintenanceClient::OfGroup>& groups) {
-  return admin::CommandJson(admin::StatusResponse(status, groups, nullptr));
-}
-
-std::string StatusJson(const ClusterStatus& status,
-                       const std::vector<MaintenanceClient::OfGroup>& groups,
-                       const Redundancy& redundancy) {
-  return admin::CommandJson(admin::StatusResponse(status, groups, &redundancy));
-}
-
-std::string ServersJson(const ClusterStatus& status, bool with_removed) {
-  return admin::CommandJson(admin::ServersResponse(status, with_removed));
-}
-
-std::string GroupsJson(const v1::QueryResponse& cluster) {
-  return admin::CommandJson(admin::ShardMapOf(cluster), "shards");
-}
-
-std::string ShardsJson(const v1::QueryResponse& cluster, const std::vector<uint32_t>& wanted) {
-  return admin::CommandJson(admin::ShardMapOf(cluster, wanted), "groups");
-}
-
-std::string SettingsJson(const v1::Settings& settings) { return admin::CommandJson(settings); }
-
-std::string AccessKeyJson(const AccessKey& key) {
-  return admin::CommandJson(admin::KeyMessage(key, /*with_secret=*/true));
-}
-
-std::string AccessKeysJson(const std::vector<AccessKey>& keys) {
-  const auto add = [](std::string* out, const AccessKey& key) {
-    *out += admin::CommandJson(admin::KeyMessage(key, /*with_secret=*/false));
-  };
-  return absl::StrCat("[", absl::StrJoin(keys, ",", add), "]");
-}
-
-std::string MessageJson(const google::protobuf::Message& message) {
-  return Dump(admin::ToJson(message));
 }
 
 std::string ErrorJson(const absl::Status& status) { return Dump({{"error", Error(status)}}); }

@@ -9,7 +9,6 @@
 #include "common/base/printable.h"
 #include "common/types/erasure_profile.h"
 #include "common/types/profile_choice.h"
-#include "gateway/admin/command_json.h"
 #include "gateway/admin/views.h"
 #include "protos/protection.pb.h"
 
@@ -77,10 +76,6 @@ std::string ProtectionText(const ProtectionStatus& status) {
     text += "converting: recent changes; small objects stay replicated until they are bundled\n";
   }
   return text + notes;
-}
-
-std::string ProtectionJson(const ProtectionStatus& status) {
-  return admin::CommandJson(admin::ReportOf(status));
 }
 
 }  // namespace ballast::client

@@ -9,7 +9,6 @@ namespace ballast::client {
 
 // The output of `ballast protection`.
 std::string ProtectionText(const ProtectionStatus& status);
-std::string ProtectionJson(const ProtectionStatus& status);
 
 // One line without its end; empty if nothing is being converted.
 std::string ConversionText(const v1::ProtectionState& state);

@@ -159,12 +159,6 @@ std::string Table::ToString() const {
   return text;
 }
 
-std::string ObjectText(const v1::ObjectInfo& object) { return ObjectText(object, {}); }
-
-std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts) {
-  return ObjectText(object, layouts, 0);
-}
-
 std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts,
                        uint64_t compressed_bytes) {
   Table table({kLeft, kLeft});

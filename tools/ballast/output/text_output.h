@@ -28,14 +28,12 @@ class Table {
   std::vector<std::vector<std::string>> rows_;
 };
 
-std::string ObjectText(const v1::ObjectInfo& object);
 // `layouts`: how its chunks are stored, each "K+M", kReplicasLayout or kBundleLayout.
 inline constexpr char kReplicasLayout[] = "replicas";
 inline constexpr char kBundleLayout[] = "bundle";
-std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts);
 // `compressed_bytes`: its stored size before redundancy; 0 if it is not compressed.
-std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts,
-                       uint64_t compressed_bytes);
+std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts = {},
+                       uint64_t compressed_bytes = 0);
 // For ls --long; `name`: the key as it is to be shown.
 std::string ObjectLine(const v1::ObjectInfo& object, const std::string& name);
 // For ls --versions.

@@ -51,9 +51,7 @@ std::string ClockStateText(const api::ClockState& state, bool confirmed) {
         "if it is and was correct, run 'ballast clock --confirm', which cannot be undone. Then:\n",
         effects);
   }
-  if (state.upgrading()) {
-    absl::StrAppend(&text, "until the upgrade is finished, this covers only lifecycle rules\n");
-  } else if (!effects.empty() && state.delays().retention_ms() == 0) {
+  if (!effects.empty() && state.delays().retention_ms() == 0) {
     // The masters do not know every delay.
     absl::StrAppend(&text, "  any lock that has outlasted its date ends\n");
   }

@@ -93,7 +93,7 @@ absl::Status RunEncryptionStatus(client::Command& command, const EncryptionFlags
   api::GetEncryptionRequest request;
   RETURN_IF_ERROR(AttachKeyFile(command, flags, request));
   ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(request));
-  // Servers of version 1.0 lack the method.
+  // The ring is shown also if its keys cannot be listed.
   const auto named = command.Call<api::ListKmsKeysResponse>(api::ListKmsKeysRequest());
   RETURN_IF_ERROR(PrintKeyRing(command, ring, named.value_or(api::ListKmsKeysResponse())));
   return ring.has_error() ? admin::FromError(ring.error()) : absl::OkStatus();
@@ -105,9 +105,6 @@ absl::Status RunEncryptionRotate(client::Command& command, const EncryptionFlags
   request.set_to_sealing_key(flags.to_sealing_key);
   request.set_to_vault(flags.to_vault);
   request.set_from_vault(flags.from_vault);
-  if (flags.to_vault) {  // version 1.0 would ignore the field, but lacks this method
-    RETURN_IF_ERROR(command.Call<api::ListKmsKeysResponse>(api::ListKmsKeysRequest()).status());
-  }
   ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(request));
   RETURN_IF_ERROR(PrintKeyRing(command, ring));
   if (flags.key_file.has_value() && ring.master_key().source() == "key_file" &&

@@ -48,12 +48,6 @@ bool IsEncryptedRecord(const Record& record) {
   return false;
 }
 
-absl::Status CheckPlain(const Record& record) {
-  if (IsEncryptedRecord(record)) return absl::UnimplementedError("it is encrypted");
-  return record.system.contains("compression") ? absl::UnimplementedError("it is compressed")
-                                               : absl::OkStatus();
-}
-
 Metadata ChecksumHeaders(const Record& record) {
   absl::string_view stored = ValueOf(record.system, "crc");
   const uint32_t type = ConsumeVarint(stored);

@@ -13,9 +13,6 @@ namespace ballast::s3::importer::minio {
 
 bool IsEncryptedRecord(const Record& record);
 
-// UNIMPLEMENTED if the stored bytes are not the object's: they are encrypted or compressed.
-absl::Status CheckPlain(const Record& record);
-
 // x-amz-checksum-* and x-amz-checksum-type; none if the record has no checksum of a known form.
 Metadata ChecksumHeaders(const Record& record);
 

@@ -186,11 +186,6 @@ absl::Status WalkBucket(const RestoreJob& job, Walk walk, BucketPlan& bucket, Ta
         .Call(link.Request("").With("GET", {{"list-type", "2"}, {"max-keys", "1"}}))
         .status();
   });
-  if (name == kUnbucketed && absl::IsFailedPrecondition(found) &&
-      s3::importer::ErrorCodeOf(found).empty()) {
-    if (bucket.copy != nullptr) tally.gaps.Add("a copy of version 1.0 cannot have them", name);
-    return absl::OkStatus();
-  }
   if (!absl::IsNotFound(found)) RETURN_IF_ERROR(found);
   if (pass.traits.versioned &&
       link.store().CallWithRetries(link.Request("").With("GET", {{"lifecycle", ""}})).ok()) {

@@ -15,15 +15,7 @@ export function UndoWindow({ bucket }: { bucket: string }) {
   return (
     <Panel title="Undo window">
       <Loaded query={useUsage(bucket)}>
-        {([usage]) =>
-          usage?.undo ? (
-            <WindowForm bucket={bucket} state={usage.undo} />
-          ) : (
-            <Text size="sm" c="dimmed">
-              Deleted objects are kept once the whole cluster has been upgraded.
-            </Text>
-          )
-        }
+        {([usage]) => usage?.undo && <WindowForm bucket={bucket} state={usage.undo} />}
       </Loaded>
     </Panel>
   );

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/ballast/output/group_text.h"
 
+#include "gateway/admin/command_json.h"
+#include "gateway/admin/views.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tools/ballast/output/json_output.h"
 
 namespace ballast::client {
 namespace {
@@ -56,6 +57,14 @@ TEST(GroupTextTest, OwnersAreToldInRanges) {
             "group 13: 2, 4\n"
             "on the way from group 2 to group 1: 3\n");
   EXPECT_EQ(ShardsText(Cluster(), {4, 0}), "group 1: 0\ngroup 13: 4\n");
+}
+
+std::string GroupsJson(const v1::QueryResponse& cluster) {
+  return admin::CommandJson(admin::ShardMapOf(cluster), "shards");
+}
+
+std::string ShardsJson(const v1::QueryResponse& cluster, const std::vector<uint32_t>& wanted) {
+  return admin::CommandJson(admin::ShardMapOf(cluster, wanted), "groups");
 }
 
 TEST(GroupTextTest, JsonHasTheSameFacts) {

@@ -2,6 +2,9 @@
 #include "tools/ballast/output/json_output.h"
 
 #include "common/types/error.h"
+#include "gateway/admin/command_json.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/admin/views.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -9,6 +12,11 @@ namespace ballast::client {
 namespace {
 
 using ::testing::HasSubstr;
+
+std::string StatusJson(const ClusterStatus& status,
+                       const std::vector<MaintenanceClient::OfGroup>& groups) {
+  return admin::CommandJson(admin::StatusResponse(status, groups, nullptr));
+}
 
 TEST(JsonOutputTest, ObjectsHaveAllTheirFacts) {
   v1::ObjectInfo object;
@@ -89,7 +97,7 @@ TEST(JsonOutputTest, NumbersAreNumbersAndHandlesAreText) {
   state.set_eta_ms(-1);
   state.set_mean_pct(1.5);
   state.add_moves()->set_handle(0x0003000000000012);
-  const std::string json = MessageJson(state);
+  const std::string json = admin::CommandJson(state);
   EXPECT_THAT(json, HasSubstr(R"("phase":"PHASE_UNSPECIFIED","triggered":false,"mean_pct":1.5,)"));
   EXPECT_THAT(json, HasSubstr(R"("bytes_planned":18446744073709551615,)"));
   EXPECT_THAT(json, HasSubstr(R"("eta_ms":-1,)"));
@@ -97,7 +105,7 @@ TEST(JsonOutputTest, NumbersAreNumbersAndHandlesAreText) {
   EXPECT_THAT(json, HasSubstr(R"("blocked":[])"));
   v1::ExplainResponse explanation;
   explanation.mutable_object()->set_crc32c(0xab);
-  EXPECT_THAT(MessageJson(explanation), HasSubstr(R"("crc32c":"000000ab")"));
+  EXPECT_THAT(admin::JsonText(admin::ToJson(explanation)), HasSubstr(R"("crc32c":"000000ab")"));
 }
 
 }  // namespace
