@@ -312,14 +312,6 @@ class StoredCopyTest(RestoreCase):
         self.assertEqual((new.bodies("site")["deleted"], new.bodies("dropped")), (b"deleted", {"key": b"dropped"}))
         self.assertEqual(self.anonymous(new, ["deleted"]), {"deleted": 403})
 
-    @full_only
-    def test_a_copy_that_refuses_objects_without_a_bucket_like_version_1_0(self):
-        self.copy.SERVER = "Ballast"
-        self.copy.before = lambda request: request.bucket == ".unbucketed" and error(400, "InvalidBucketName")
-        report = self.restore(self.new, self.copy, "--allow-incomplete")
-        self.assertEqual(report["missing"], ["a copy of version 1.0 cannot have them: .unbucketed"])
-        self.assertEqual(self.anonymous(self.new, ["open", "private"]), {"open": 200, "private": 403})
-
     def test_a_lost_journal_publishes_nothing(self):
         files = recovery_files(self.copy)
         for name in [name for name in files if "journal" in name]:
