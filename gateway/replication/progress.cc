@@ -137,8 +137,10 @@ absl::StatusOr<ReplicationStatus> MeasureProgress(client::Client& client, const 
   if (absl::c_any_of(found.targets, [](const auto& bound) { return bound.target.id != 0; })) {
     ASSIGN_OR_RETURN(backlogs, client::History(client, cancel).Backlog({}));
   }
-  const bool is_unconfirmed =
-      !found.targets.empty() && absl::IsFailedPrecondition(CheckConfirmed(client, cancel));
+  bool is_unconfirmed = false;
+  if (!found.targets.empty()) {
+    ASSIGN_OR_RETURN(is_unconfirmed, NeedsConfirmation(client, cancel));
+  }
   ReplicationStatus status;
   status.set_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
   status.mutable_warnings()->Add(found.warnings.begin(), found.warnings.end());

@@ -117,9 +117,9 @@ absl::StatusOr<api::ClockState> ConfirmClock(Call& call, const api::ConfirmClock
 }
 
 absl::StatusOr<api::ConfirmCopyResponse> ConfirmCopy(Call& call, const api::ConfirmCopyRequest&) {
+  ASSIGN_OR_RETURN(const bool unconfirmed, s3::NeedsConfirmation(call.client, &call.cancel));
   // The original may have sent changes that this store lacks.
-  if (absl::IsFailedPrecondition(s3::CheckConfirmed(call.client, &call.cancel)))
-    RETURN_IF_ERROR(s3::SuspectAllCopies(call.client, &call.cancel));
+  if (unconfirmed) RETURN_IF_ERROR(s3::SuspectAllCopies(call.client, &call.cancel));
   ASSIGN_OR_RETURN(const bool was_unconfirmed, client::ConfirmCopy(call.client));
   if (s3::runs_on_unrecorded_copy) {
     return absl::UnavailableError("the store has yet to record that it is a copy; free some space");

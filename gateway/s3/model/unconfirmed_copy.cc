@@ -29,17 +29,19 @@ absl::StatusOr<bool> HasReceivers(client::Client& client) {
 
 }  // namespace
 
+absl::StatusOr<bool> NeedsConfirmation(client::Client& client, client::Cancellation* cancel) {
+  return runs_on_unrecorded_copy ? true : client::IsUnconfirmedCopy(client, cancel);
+}
+
 absl::Status CheckConfirmed(client::Client& client, client::Cancellation* cancel) {
-  if (!runs_on_unrecorded_copy) {
-    ASSIGN_OR_RETURN(const bool unconfirmed, client::IsUnconfirmedCopy(client, cancel));
-    if (!unconfirmed) return absl::OkStatus();
-  }
+  ASSIGN_OR_RETURN(const bool unconfirmed, NeedsConfirmation(client, cancel));
+  if (!unconfirmed) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(kUnconfirmedCopyText, "; ", kConfirmCopyAdvice,
                                                     ", run '", kConfirmCopyCommand, "'"));
 }
 
 client::Findings FindUnconfirmedCopy(client::Client& client, client::Cancellation* cancel) {
-  if (!absl::IsFailedPrecondition(CheckConfirmed(client, cancel))) return {};
+  if (!NeedsConfirmation(client, cancel).value_or(false)) return {};
   if (!HasReceivers(client).value_or(true)) return {};
   return {client::MakeFinding(v1::Finding::CODE_COPY_LIMITED, v1::Finding::SEVERITY_DEGRADED, {},
                               kUnconfirmedCopyText, {kConfirmCopyAdvice, kConfirmCopyCommand})};

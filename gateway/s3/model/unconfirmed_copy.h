@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "client/admin/findings.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
@@ -16,7 +17,9 @@ namespace ballast::s3 {
 // True while this process runs on a copy whose metadata does not say so yet, for example because it is full.
 inline std::atomic<bool> runs_on_unrecorded_copy = false;
 
-// FAILED_PRECONDITION, with the remedy, in an unconfirmed copy. Otherwise as Records::Read.
+// Failure: as Records::Read.
+absl::StatusOr<bool> NeedsConfirmation(client::Client& client, client::Cancellation* cancel);
+// The same, but FAILED_PRECONDITION, with the remedy, in an unconfirmed copy.
 absl::Status CheckConfirmed(client::Client& client, client::Cancellation* cancel = nullptr);
 
 // Fails `status --check` if an unconfirmed copy has a destination or an event target.
