@@ -9,7 +9,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/time/time.h"
 #include "client/admin/records.h"
-#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
@@ -93,13 +92,11 @@ JobResult CopyChecker::Poll() {
 }
 
 absl::Status CopyChecker::CheckAll() {
-  absl::Status status = client::CheckRecordLevel(client_, replication::kCopyCheckLevel, &stop_);
-  if (ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET) return absl::OkStatus();
-  RETURN_IF_ERROR(status);
   // In this order, a record without a target is obsolete.
   ASSIGN_OR_RETURN(Checks checks, records_.ReadAll());
   ASSIGN_OR_RETURN(const s3::BoundTargets found, s3::FindTargets(client_, {}, &stop_));
   std::set<std::string> used;
+  absl::Status status;
   for (const auto& [name, generation] : generations_) {
     const absl::StatusOr<s3::Destination> destination = s3::Destinations(client_).Open(name);
     const bool is_off = destination.ok() && destination->check.interval_ms == 0;

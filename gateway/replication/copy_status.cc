@@ -39,12 +39,10 @@ v1::admin::CopySource SourceMessage(const SourceReport& report, uint64_t now_uni
 
 absl::Status AddRetained(client::Client& client, v1::admin::ReplicationStatus& status,
                          client::Cancellation* cancel) {
-  const auto groups = client::AskAllShards<v1::GetHistoryResponse>(
-      client.metadata(), v1::GetHistoryRequest(), {cancel, {}});
-  if (ReasonOf(client::ExplainOldMaster(groups.status())) == v1::REASON_NOT_SUPPORTED_YET)
-    return absl::OkStatus();
-  RETURN_IF_ERROR(groups.status());
-  for (const v1::GetHistoryResponse& group : *groups) {
+  ASSIGN_OR_RETURN(const auto groups,
+                   client::AskAllShards<v1::GetHistoryResponse>(
+                       client.metadata(), v1::GetHistoryRequest(), {cancel, {}}));
+  for (const v1::GetHistoryResponse& group : groups) {
     status.set_retained_objects(status.retained_objects() + group.retained_entries());
     status.set_retained_bytes(status.retained_bytes() + group.retained_bytes());
   }

@@ -346,7 +346,7 @@ absl::Status KeyRequests::UpdateAccess(const v1::ObjectInfo& version,
                                        const std::string& version_id) {
   const std::string id = traits_.versioned ? version_id : "";
   const StoreRequest replica = context_.link.Request(name_, id);
-  if (!traits_.takes_entries || s3::HasUnknownAccess(version)) {
+  if (!traits_.is_ballast() || s3::HasUnknownAccess(version)) {
     return s3::IsPrivate(version) ? IgnoreMissing(MakePrivate(replica)) : absl::OkStatus();
   }
   const std::string wanted = s3::EncodeEntries(version, s3::ObjectPath::kVerify);

@@ -8,7 +8,6 @@
 #include "client/client.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/types/feature_level.h"
 #include "common/types/history.h"
 #include "common/types/replica_origin.h"
 #include "gateway/replication/key_requests.h"
@@ -25,15 +24,6 @@ constexpr uint32_t kAbortFailuresMax = 2;
 constexpr uint32_t kFailuresPerUpload = 16;
 constexpr uint32_t kPartRetries = 5;  // 8 s in all
 constexpr size_t kFingerprintDigits = 32;
-// Version 1.0 would take a fingerprint for a part of the id, and fail to abort the upload.
-constexpr FeatureLevel kFingerprintLevel = 13;
-
-// Of the key's own group, so that the outage of another delays nothing. 0 if it does not respond.
-FeatureLevel LevelOfKey(const PendingUpload::Context& context, const v1::PendingKey& key) {
-  const auto status = context.client.metadata().Ask<v1::GetGroupStatusResponse>(
-      client::Target(ShardId(key.shard())), v1::GetGroupStatusRequest(), {&context.cancel, {}});
-  return status.ok() ? status->feature_level() : 0;
-}
 
 }  // namespace
 
@@ -91,8 +81,7 @@ absl::Status PendingUpload::Replace(const std::string& id, const std::string& fi
   fingerprint_.clear();
   std::string text = ReceiptText{id, context_.traits.bucket_id}.Text();
   if (id.empty() || text.size() > kRemoteVersionIdBytesMax) return absl::OkStatus();
-  if (!fingerprint.empty() && text.size() + kFingerprintDigits < kRemoteVersionIdBytesMax &&
-      LevelOfKey(context_, key_) >= kFingerprintLevel) {
+  if (!fingerprint.empty() && text.size() + kFingerprintDigits < kRemoteVersionIdBytesMax) {
     fingerprint_ = fingerprint;
     text = absl::StrCat(fingerprint, " ", text);
   }

@@ -14,7 +14,6 @@
 #include "client/object/history.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/types/error.h"
 #include "common/types/unbucketed.h"
 #include "gateway/replication/check/check_records.h"
 #include "gateway/s3/model/object_lock.h"
@@ -36,7 +35,7 @@ void WarnOfIneffectiveRules(const BoundTarget& bound, std::vector<std::string>& 
                                         ? ", because the bucket's versioning is suspended; " +
                                               s3::VersioningAdvice(bound.bucket.name)
                                     : bound.bucket.name == kUnbucketed
-                                        ? " yet; objects without a bucket need feature level 11"
+                                        ? " yet"
                                         : " yet; a bucket can have at most 8 targets"));
   }
   if (!target.allows_permanent_deletes &&
@@ -187,8 +186,6 @@ absl::StatusOr<std::optional<ReplicationStatus>> MeasureAllProgress(client::Clie
   const auto groups = client::AskAllShards<v1::GetReplicationBacklogResponse>(
       client.metadata(), v1::GetReplicationBacklogRequest(),
       {cancel, client::RetryLimits{.total = absl::Seconds(10)}});
-  if (ReasonOf(client::ExplainOldMaster(groups.status())) == v1::REASON_NOT_SUPPORTED_YET)
-    return std::nullopt;
   RETURN_IF_ERROR(groups.status());
   if (absl::c_all_of(*groups, [](const auto& group) { return group.backlogs().empty(); })) {
     ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, LoadStoreRules(client, cancel));

@@ -38,10 +38,9 @@ class Pruning {
 
   absl::Status Run(absl::FunctionRef<absl::Status(const v1::admin::PruneCopyResponse&)> report) {
     ASSIGN_OR_RETURN(traits_, link_.ReadTraits());
-    if (!traits_.retains) {
+    if (!traits_.is_ballast()) {
       return absl::FailedPreconditionError(
-          "the destination is not a Ballast at feature level 13, so it could not restore what is "
-          "pruned");
+          "the destination is not a Ballast, so it could not restore what is pruned");
     }
     whole_history_ = traits_.versioned && !bound_.bucket.versioning.empty();
     SourceKeys source_keys(client_, bound_.bucket.name, cancel_);

@@ -118,10 +118,7 @@ absl::Status RemoteLink::LocateUnbucketed() {
     unbucketed_ = Support::kNo;
     return absl::OkStatus();
   }
-  return ErrorCodeOf(refusal) == "InvalidBucketName"
-             ? absl::FailedPreconditionError(
-                   "the destination must be upgraded to take objects without a bucket")
-             : refusal;
+  return refusal;
 }
 
 absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
@@ -139,11 +136,13 @@ absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
   traits.versioned = status == s3::kVersioningEnabled;
   traits.suspended = status == s3::kVersioningSuspended;
   if (std::string id = HeaderOf(reply->headers, s3::kBucketIdHeader); IsBucketId(id)) {
+    // It would drop the ACLs, and so could publish private objects.
+    if (!reply->headers.contains(s3::kEntriesHeader))
+      return absl::FailedPreconditionError(
+          "the destination must be upgraded to version 1.1 or later");
     traits.bucket_id = std::move(id);
     to_ballast_ = true;
-    traits.takes_entries = reply->headers.contains(s3::kEntriesHeader);
     traits.takes_ciphertext = reply->headers.contains(s3::kCiphertextHeader);
-    traits.retains = reply->headers.contains(s3::kRetainsHeader);
   }
   return traits;
 }
@@ -162,7 +161,7 @@ s3::importer::KeyLister RemoteLink::Lister(const RemoteTraits& traits, const std
                                            size_t page_entries) {
   s3::importer::KeyLister lister(store_, bucket(), prefix, traits.versioned, page_entries);
   lister.set_merge_by_time(!traits.is_ballast());
-  if (traits.takes_entries) lister.AddHeader(s3::kPeerHeader, source_id_);
+  if (traits.is_ballast()) lister.AddHeader(s3::kPeerHeader, source_id_);
   return lister;
 }
 

@@ -35,8 +35,6 @@ struct RemoteTraits {
   std::string bucket_id;  // empty unless it is a Ballast
   bool versioned = false;
   bool suspended = false;
-  bool takes_entries = false;     // owners and grants; a Ballast after 1.0
-  bool retains = false;           // deleted replicas; a Ballast at feature level 13
   bool takes_ciphertext = false;  // of SSE-C; a Ballast after 1.1
 
   bool is_ballast() const { return !bucket_id.empty(); }

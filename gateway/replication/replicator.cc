@@ -134,7 +134,7 @@ class Replicator::Poller {
           client::Target(group), request,
           {&stop_, client::RetryLimits{.total = absl::Seconds(2), .tries_max = 4}});
       status.Update(response.status());
-      if (!response.ok()) continue;  // also from an older release
+      if (!response.ok()) continue;
       for (const auto& backlog : response->backlogs()) {
         work.push_back({{backlog.target(), group},
                         backlog.bucket(),

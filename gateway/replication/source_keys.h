@@ -41,7 +41,7 @@ class SourceKeys {
   bool more_ = true;
 };
 
-// Whether the key has any undelivered change. Masters of version 1.0 may deny that wrongly.
+// Whether the key has any undelivered change.
 absl::StatusOr<bool> IsKeyPending(client::Client& client, uint64_t target, const std::string& key,
                                   client::Cancellation& cancel);
 
@@ -60,7 +60,7 @@ absl::Status ResendEntries(client::Client& client, uint64_t target, const std::s
 absl::Status RecordUpload(client::Client& client, uint64_t target, const std::string& key,
                           const std::string& upload, client::Cancellation& cancel);
 
-// Makes the retries of a group's failing keys due. With a master of version 1.0, only those of the first page.
+// Makes the retries of a group's failing keys due.
 absl::Status RetryFailingKeys(client::Client& client, GroupId group, uint64_t target,
                               client::Cancellation& cancel);
 

@@ -102,7 +102,7 @@ absl::StatusOr<bool> SendSourceReports(client::Client& client, const std::string
       if (response->status() >= 500 && response->status() != 501)
         return absl::UnavailableError("the destination is failing");
       takes_reports = response->headers().contains(kRetainsHeader);
-      // A Ballast may lack only this bucket, or be in the middle of an upgrade.
+      // A Ballast may lack only this bucket.
       if (!takes_reports && importer::HeaderOf(response->headers(), "server") != "Ballast")
         return false;
       if (!takes_reports) continue;

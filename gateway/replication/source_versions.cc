@@ -52,15 +52,9 @@ bool IsSinglePut(const v1::ObjectInfo& version) {
   return s3::MetadataOf(version, s3::kPartsName).empty();
 }
 
-// A Ballast 1.0 keeps the ETag only of a single PUT.
-uint64_t UnsplitBytesMax(const RemoteTraits& remote) {
-  return remote.is_ballast() && !remote.takes_entries ? kWholeBytesMax
-                                                      : s3::importer::kUnsplitBytesMax;
-}
-
 void PlanSplit(const v1::ObjectInfo& version, const RemoteTraits& remote, Upload& upload) {
   s3::importer::SplitUpload(upload);
-  if (!remote.takes_entries) upload.whole_digests.clear();
+  if (!remote.is_ballast()) upload.whole_digests.clear();
   if (upload.whole_digests.empty() || s3::IsEncrypted(version)) return;
   // The destination verifies the CRC from the original write, so the source has nothing to hash.
   upload.checksum_kind = s3::ChecksumKind::kCrc32c;
@@ -87,7 +81,7 @@ void AddMetadataHeader(const v1::UserMetadata& entry, Headers& headers) {
 Headers AttributesOf(const v1::ObjectInfo& version, const RemoteTraits& remote) {
   const auto path = remote.is_ballast() ? s3::ObjectPath::kToBallast : s3::ObjectPath::kToOther;
   // An unknown ACL must not arrive as the default.
-  const bool sends_entries = remote.takes_entries && !s3::HasUnknownAccess(version);
+  const bool sends_entries = remote.is_ballast() && !s3::HasUnknownAccess(version);
   Headers headers;
   for (const v1::UserMetadata& entry : version.metadata()) {
     const s3::ObjectAttribute& row = s3::AttributeOf(entry.name());
@@ -174,13 +168,14 @@ KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
                  .remote_versioned = remote.versioned,
                  .deletions = SelectionOf(target.SelectDeletion(name)),
                  .permanent_deletes = target.SendsPermanentDeletes(name)};
-  rules.retains = remote.retains && !rules.permanent_deletes && rules.deletions != Selection::kSkip;
+  rules.retains =
+      remote.is_ballast() && !rules.permanent_deletes && rules.deletions != Selection::kSkip;
   if (target.remote_bucket == kUnbucketed) {
     rules.source_id = UnbucketedId(source_id, key);
     rules.remote_id = UnbucketedId(remote.bucket_id, key);
   }
   const uint64_t same_etag_bytes_max =
-      remote.is_ballast() ? kWholeBytesMax : UnsplitBytesMax(remote);
+      remote.is_ballast() ? kWholeBytesMax : s3::importer::kUnsplitBytesMax;
   rules.describe = [&target, same_etag_bytes_max, takes_ciphertext = remote.takes_ciphertext,
                     name = std::move(name)](const v1::ObjectInfo& object) {
     SourceVersion version;
@@ -272,7 +267,7 @@ Upload PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote) {
       upload.checksum = value;
     }
   }
-  if (upload.parts.empty() && upload.size_bytes > UnsplitBytesMax(remote))
+  if (upload.parts.empty() && upload.size_bytes > s3::importer::kUnsplitBytesMax)
     PlanSplit(version, remote, upload);
   return upload;
 }

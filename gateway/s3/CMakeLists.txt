@@ -63,7 +63,7 @@ if(BALLAST_GRPC)
             api/tagging.cc api/uploads.cc model/buckets.cc model/errors.cc model/object_facts.cc
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc router_admission.cc router_cors.cc router_delegation.cc
-            model/replica_entries.cc model/unbucketed_objects.cc api/copy_side.cc model/copy_sources.cc model/reached_level.cc
+            model/replica_entries.cc model/unbucketed_objects.cc api/copy_side.cc model/copy_sources.cc
             api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/expiry_delay.cc model/job_reports.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
             stop_checks.cc api/kept_ids.cc api/ldap_login.cc
     ALONE

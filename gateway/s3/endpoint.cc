@@ -9,7 +9,6 @@
 #include "client/object/space_wait.h"
 #include "client/object/transfer_memory.h"
 #include "client/records/migrations.h"
-#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/periodic_job.h"
 #include "common/metrics/certificate_metrics.h"
@@ -41,15 +40,14 @@ std::vector<absl::string_view> OperationNames() {
   return names;
 }
 
-// It keeps running, because an endpoint of an older version may write records into chunks again.
+// It keeps running, because a record that was too large for the metadata may come to fit.
 class RecordMigration {
  public:
   explicit RecordMigration(client::Client& client) {
     const JobOptions options{.name = "record_migration", .interval = absl::Hours(1)};
     job_.Start(options, [this, &client]() -> JobResult {
-      const bool upgraded = client::CheckRecordLevel(client, kInlineRecordsLevel, &stop_).ok();
       const absl::StatusOr<size_t> waiting = client::MigrateRecords(client, &stop_);
-      if (!waiting.ok() || (upgraded && *waiting == 0)) return waiting.status();
+      if (!waiting.ok() || *waiting == 0) return waiting.status();
       return {absl::OkStatus(), std::exchange(pause_, std::min(2 * pause_, absl::Minutes(1)))};
     });
   }

@@ -153,9 +153,10 @@ absl::Status Lifecycle::RunRound(bool sweeps) {
 
 absl::StatusOr<ClockHistory> Lifecycle::UpdateClockHistory() {
   // The masters of an old copy respond only once the history is marked as one.
-  const auto masters = client_.metadata().AskGroups<v1::GetGroupClockResponse>(
-      v1::GetGroupClockRequest(), {&stop_, {}});
-  if (!absl::IsUnimplemented(masters.status())) RETURN_IF_ERROR(masters.status());
+  RETURN_IF_ERROR(
+      client_.metadata()
+          .AskGroups<v1::GetGroupClockResponse>(v1::GetGroupClockRequest(), {&stop_, {}})
+          .status());
   for (int tries = 1;; ++tries) {
     const client::Records records(client_);
     auto read = records.Read(kClockHistoryKey, &stop_);

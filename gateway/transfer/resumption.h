@@ -17,8 +17,7 @@ namespace ballast::s3::importer {
 // A larger object is sent in parts, even if it was stored by one PUT.
 inline constexpr uint64_t kUnsplitBytesMax = MiB(32);
 
-// Turns one PUT into parts. A Ballast, which must be later than 1.0 unless `etag` is empty, still stores
-// the same ETag and checksum. Pure.
+// Turns one PUT into parts. A Ballast still stores the same ETag and checksum. Pure.
 void SplitUpload(Upload& upload);
 
 // False if sending everything again costs about as much as finding out what has arrived. Pure.

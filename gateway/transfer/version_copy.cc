@@ -224,7 +224,7 @@ class VersionCopy {
     const auto probe =
         job_.destination.CallWithRetries(job_.Request().With("GET", {{"versioning", ""}}));
     if (absl::IsUnavailable(probe.status())) return probe.status();
-    if (!probe.ok() || !probe->headers.contains(kEntriesHeader)) return absl::OkStatus();  // 1.0
+    if (!probe.ok() || !probe->headers.contains(kEntriesHeader)) return absl::OkStatus();
     if (MaySplit()) {
       whole_.reset();
       SplitUpload(upload_);

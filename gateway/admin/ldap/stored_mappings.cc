@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/admin/ldap/stored_mappings.h"
 
-#include "absl/algorithm/container.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/ldap/mappings.h"
-#include "gateway/s3/model/reached_level.h"
 
 namespace ballast::admin {
 
@@ -33,14 +31,6 @@ absl::Status WriteMappingEntries(client::Client& client, const api::Identities::
     }
     return absl::OkStatus();
   });
-}
-
-absl::Status CheckLdapLevel(client::Client& client, const api::Identities& identities) {
-  constexpr FeatureLevel kLdapEntriesLevel = 13;
-  const bool has_users =
-      absl::c_any_of(identities.users(), [](const auto& user) { return user.has_ldap(); });
-  return has_users || identities.has_ldap() ? s3::CheckReachedLevel(client, kLdapEntriesLevel)
-                                            : absl::OkStatus();
 }
 
 }  // namespace ballast::admin

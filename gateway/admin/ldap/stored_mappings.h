@@ -13,7 +13,5 @@ namespace ballast::admin {
 absl::StatusOr<MappingEntries> ReadMappingEntries(client::Client& client);
 // In one step, so that no Allow precedes a Deny. An entry without policies removes its mapping.
 absl::Status WriteMappingEntries(client::Client& client, const api::Identities::Mappings& changes);
-// NOT_SUPPORTED_YET if they have a mapping or a directory user, and an upgrade is unfinished.
-absl::Status CheckLdapLevel(client::Client& client, const api::Identities& identities);
 
 }  // namespace ballast::admin

@@ -67,7 +67,6 @@ absl::Status StreamFromNode(const Call& call, const std::string& address, const 
 }
 
 std::string DescribeFollowError(const absl::Status& status) {
-  if (absl::IsUnimplemented(status)) return "it runs an older release";
   if (absl::IsUnavailable(status) || absl::IsCancelled(status) || status.message().empty()) {
     return "it does not respond";
   }

@@ -13,7 +13,6 @@
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/types/error.h"
 #include "gateway/admin/methods/edited.h"
 #include "gateway/admin/methods/effective_rights.h"
 #include "gateway/admin/methods/undo.h"
@@ -75,13 +74,10 @@ absl::StatusOr<api::ListBucketsResponse> ListBuckets(Call& call,
   for (const s3::Bucket& bucket : buckets) names.push_back(bucket.name);
   ASSIGN_OR_RETURN(const auto usage, client::Versions(call.client, &call.cancel).Usage(names));
   api::ListBucketsResponse response;
-  const auto history = client::History(call.client, &call.cancel).Get(names);
-  if (ReasonOf(history.status()) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(history.status());
+  ASSIGN_OR_RETURN(const auto history, client::History(call.client, &call.cancel).Get(names));
   for (size_t i = 0; i < buckets.size(); ++i) {
     api::Bucket& message = *response.add_buckets() = BucketMessage(buckets[i], usage[i]);
-    if (history.ok()) {
-      *message.mutable_undo() = UndoStateOf(buckets[i], (*history)[i]);
-    }
+    *message.mutable_undo() = UndoStateOf(buckets[i], history[i]);
   }
   return response;
 }

@@ -20,7 +20,6 @@
 #include "gateway/replication/prune.h"
 #include "gateway/replication/remote_link.h"
 #include "gateway/s3/model/copy_sources.h"
-#include "gateway/s3/model/reached_level.h"
 #include "gateway/s3/model/replication_store.h"
 #include "protos/admin_replication.pb.h"
 
@@ -52,7 +51,7 @@ absl::Status PruneBuckets(Call& call, const std::string& destination_name, bool 
     const auto traits = replication::RemoteLink(destination, name, "", call.cancel).ReadTraits();
     if (absl::IsNotFound(traits.status())) continue;
     if (!traits.ok()) return BlameDestination(traits.status());
-    if (!traits->retains) continue;
+    if (!traits->is_ballast()) continue;
     s3::Bucket former;
     former.name = name;
     if (!dry_run) RETURN_IF_ERROR(s3::RecordBucketDeletion(call.client, destination_name, former));
@@ -88,7 +87,6 @@ absl::StatusOr<s3::BoundTargets> FindPrunedTargets(Call& call,
 
 absl::Status PruneCopy(Call& call, const api::PruneCopyRequest& request,
                        Stream<api::PruneCopyResponse> stream) {
-  RETURN_IF_ERROR(s3::CheckReachedLevel(call.client, kRetainedLevel));
   ASSIGN_OR_RETURN(const s3::BoundTargets found, FindPrunedTargets(call, request));
   if (found.targets.empty() && found.store_rules.empty()) {
     return absl::FailedPreconditionError(

@@ -14,7 +14,6 @@
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "client/client.h"
-#include "client/object/history.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/replica_origin.h"
@@ -183,8 +182,6 @@ absl::StatusOr<api::DestinationResponse> AddDestination(Call& call,
                                                         const api::AddDestinationRequest& request) {
   s3::Destination destination{.name = request.name(), .from_mc = request.temporary()};
   RETURN_IF_ERROR(ApplyDestinationSettings(request.settings(), destination));
-  // Older masters would let any client read the record.
-  RETURN_IF_ERROR(client::History(call.client, &call.cancel).CheckSupported());
   RETURN_IF_ERROR(s3::Destinations(call.client).Store(destination));
   api::DestinationResponse response;
   // A temporary one is tested by its binding.

@@ -66,7 +66,6 @@ absl::Status WriteKey(client::AccessKeys& keys, const api::Identities::Key& entr
 
 absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
     Call& call, const api::ImportIdentitiesRequest& request) {
-  RETURN_IF_ERROR(CheckLdapLevel(call.client, request.identities()));
   ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
   // An existing user keeps what she has, and a new one does not become a removed one.
   api::Identities wanted = request.identities();

@@ -45,9 +45,7 @@ constexpr absl::Duration kRemovalPoll = absl::Milliseconds(250);
 constexpr absl::Duration kRemovalReportInterval = absl::Seconds(3);
 
 absl::StatusOr<v1::ListNodesResponse> ReadNodes(Call& call) {
-  auto nodes = call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
-  if (!absl::IsUnimplemented(nodes.status())) return nodes;
-  return absl::FailedPreconditionError("the cluster runs an older release; upgrade it first");
+  return call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
 }
 
 absl::StatusOr<v1::ListServersResponse> ListNodeServers(Call& call) {

@@ -105,13 +105,10 @@ absl::StatusOr<api::ProtectionReport> SetProtection(Call& call,
 
 absl::Status WatchProtection(Call& call, const api::WatchProtectionRequest&,
                              Stream<api::ProtectionReport> stream) {
-  // Masters of release 0.3 report objects whose number of replicas is changing only a moment later.
-  constexpr int kIdlePollsNeeded = 3;
-  for (int idle = 0;;) {
+  while (true) {
     ASSIGN_OR_RETURN(const api::ProtectionReport report, ReadProtection(call));
     RETURN_IF_ERROR(stream(report));
-    idle = report.state().converting() ? 0 : idle + 1;
-    if (idle == kIdlePollsNeeded) return absl::OkStatus();
+    if (!report.state().converting()) return absl::OkStatus();
     if (call.cancel.WaitFor(kConversionPoll)) return absl::CancelledError("cancelled");
   }
 }

@@ -10,8 +10,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/object/history.h"
-#include "client/records/storage.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
@@ -25,7 +23,6 @@
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/limitations/records.h"
 #include "gateway/replication/progress.h"
-#include "gateway/replication/recovery/format.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/replication/wakeup.h"
 #include "gateway/s3/model/bucket_name.h"
@@ -214,7 +211,6 @@ absl::StatusOr<s3::StoreRule> PlanStoreRule(Call& call, const api::AddReplicatio
       return absl::InvalidArgumentError(
           "a Ballast takes no --remote-prefix: it needs the same names to take over");
     }
-    RETURN_IF_ERROR(client::CheckRecordLevel(call.client, recovery::kRecoveryLevel, &call.cancel));
     rule.remote_prefix = request.remote_prefix();
   }
   rule.permanent_deletes = request.permanent_deletes();
@@ -295,7 +291,6 @@ absl::StatusOr<api::AddReplicationResponse> AddReplication(
   RETURN_IF_ERROR(CheckAddRequest(request));
   if (request.all()) RETURN_IF_ERROR(CheckMayReplicateAll(call));
   ASSIGN_OR_RETURN(const s3::Destination destination, OpenDestination(call, request.destination()));
-  RETURN_IF_ERROR(client::History(call.client, &call.cancel).CheckSupported());
   ASSIGN_OR_RETURN(const std::vector<s3::StoreRule> rules, s3::LoadStoreRules(call.client));
   const s3::TargetSelection wanted{
       request.bucket(), destination.name,

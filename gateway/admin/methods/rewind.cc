@@ -16,7 +16,6 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/buckets.h"
-#include "common/types/error.h"
 #include "common/types/limits.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
@@ -160,20 +159,15 @@ class Rewinder {
 
   // Only a versioned bucket has a history beyond its undo window.
   absl::Status CheckReach() {
-    const absl::StatusOr<api::UndoState> undo = ReadUndoState(call_, bucket_, bucket_.name);
-    if (ReasonOf(undo.status()) == v1::REASON_NOT_SUPPORTED_YET) {
-      return MakeError(v1::REASON_NOT_SUPPORTED_YET,
-                       "deleted objects are kept only from feature level 9");
-    }
-    RETURN_IF_ERROR(undo.status());
-    knows_removals_ = undo->window_ms() != 0 &&
-                      undo->complete_from_unix_ms() <= static_cast<uint64_t>(request_.to_unix_ms());
+    ASSIGN_OR_RETURN(const api::UndoState undo, ReadUndoState(call_, bucket_, bucket_.name));
+    knows_removals_ = undo.window_ms() != 0 &&
+                      undo.complete_from_unix_ms() <= static_cast<uint64_t>(request_.to_unix_ms());
     if (knows_removals_ || !bucket_.versioning.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(absl::StrCat(
         "the bucket is not versioned, and its undo window ",
-        undo->window_ms() == 0
+        undo.window_ms() == 0
             ? "is 0, so a rewind would destroy data"
-            : absl::StrCat("reaches back only to ", s3::XmlDate(undo->complete_from_unix_ms())),
+            : absl::StrCat("reaches back only to ", s3::XmlDate(undo.complete_from_unix_ms())),
         restored_ + deleted_ == 0 || request_.dry_run()
             ? "; nothing was changed"
             : absl::StrCat(" by now; stopped after ", restored_, " restored and ", deleted_,

@@ -71,7 +71,7 @@ std::string RemedyFor(const v1::GetRotationResponse::Waiting& waiting) {
         revoke, ", and add it again after the rotation");
   }
   // The status knows whether a machine is down, and whether its removal would lose data.
-  return absl::StrCat("it may only be slow; if this lasts, check its log and its release. ",
+  return absl::StrCat("it may only be slow; if this lasts, check its log. ",
                       waiting.node().empty() ? "If it is permanently lost, run " + revoke
                                              : "If it is down, 'ballast status' says what to do");
 }
@@ -97,12 +97,9 @@ api::KeyRotation KeyRotationOf(const v1::GetRotationResponse& state) {
 }
 
 absl::StatusOr<api::KeyRotation> GetKeyRotation(Call& call, const api::GetKeyRotationRequest&) {
-  const auto state = call.AskController<v1::GetRotationResponse>(v1::GetRotationRequest());
-  if (absl::IsUnimplemented(state.status())) {
-    return absl::FailedPreconditionError("the cluster runs an older release; upgrade it first");
-  }
-  RETURN_IF_ERROR(state.status());
-  return KeyRotationOf(*state);
+  ASSIGN_OR_RETURN(const auto state,
+                   call.AskController<v1::GetRotationResponse>(v1::GetRotationRequest()));
+  return KeyRotationOf(state);
 }
 
 // The old disks had all keys of the ring, so new objects get another one. Returns a warning, or nothing.

@@ -35,9 +35,7 @@ constexpr absl::Duration kModeStepLimit = absl::Seconds(30);
 constexpr absl::Duration kModeSpreadTime = absl::Seconds(3);
 
 absl::StatusOr<v1::GetTrustResponse> GetTrust(Call& call) {
-  auto trust = call.AskController<v1::GetTrustResponse>(v1::GetTrustRequest());
-  if (!absl::IsUnimplemented(trust.status())) return trust;
-  return absl::FailedPreconditionError("the cluster runs an older release; upgrade it first");
+  return call.AskController<v1::GetTrustResponse>(v1::GetTrustRequest());
 }
 
 class Conversion {
@@ -107,9 +105,8 @@ class Conversion {
                               .status());
     });
     if (servers_.empty()) return absl::OkStatus();
-    return absl::UnavailableError(
-        absl::StrCat(absl::StrJoin(servers_, ", "),
-                     " obtained no certificate; check its log and its release, then try again"));
+    return absl::UnavailableError(absl::StrCat(
+        absl::StrJoin(servers_, ", "), " obtained no certificate; check its log, then try again"));
   }
 
   absl::Status SetMode(v1::SecurityMode mode) {

@@ -32,7 +32,6 @@
 #include "gateway/admin/removal_report.h"
 #include "gateway/admin/views.h"
 #include "gateway/s3/model/bucket_name.h"
-#include "gateway/s3/model/reached_level.h"
 #include "gateway/s3/model/undo_window_text.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/maintenance.pb.h"
@@ -263,8 +262,6 @@ absl::StatusOr<v1::FreeDoomedResponse> ReclaimSpace(Call& call,
   if (!age_ms.has_value())
     return absl::InvalidArgumentError("--retained needs an age of up to 366d, such as 30d, or 0");
   if (request.has_bucket()) RETURN_IF_ERROR(s3::CheckBucketName(request.bucket()));
-  // An older master would free the other deleted objects instead.
-  RETURN_IF_ERROR(s3::CheckReachedLevel(call.client, kRetainedLevel));
   v1::FreeDoomedRequest end;
   end.set_retained_age_ms(*age_ms);
   end.set_retained_bucket(request.bucket());
@@ -285,10 +282,8 @@ absl::StatusOr<v1::AddDiskResponse> AddDisk(Call& call, const api::AddDiskReques
   add.set_force(request.force());
   auto added = CallServer<v1::AddDiskResponse>(*client::MakeLocalChannel(*local), call.cluster_id(),
                                                add, call.timeout);
-  if (absl::IsUnimplemented(added.status())) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        *local, " is not a ballastd, or runs a release that needs a restart to add a disk"));
-  }
+  if (absl::IsUnimplemented(added.status()))
+    return absl::FailedPreconditionError(absl::StrCat(*local, " is not a ballastd"));
   if (absl::IsUnauthenticated(added.status()))
     return absl::PermissionDeniedError("only root and the user of ballastd can add a disk");
   return added;

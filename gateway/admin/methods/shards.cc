@@ -86,11 +86,8 @@ absl::StatusOr<api::ShardChange> JoinGroup(Call& call, const api::JoinGroupReque
   }
   v1::JoinRequest request;
   *request.mutable_group() = wanted.group();
-  const absl::Status compression = client::CompressIfNew(call.client);
-  if (ReasonOf(compression) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(compression);
-  ASSIGN_OR_RETURN(api::ShardChange change, ChangeShards<v1::JoinResponse>(call, request));
-  if (!compression.ok()) change.add_warnings(std::string(compression.message()));
-  return change;
+  RETURN_IF_ERROR(client::CompressIfNew(call.client));
+  return ChangeShards<v1::JoinResponse>(call, request);
 }
 
 absl::StatusOr<api::ShardChange> RemoveGroup(Call& call, const api::RemoveGroupRequest& wanted) {

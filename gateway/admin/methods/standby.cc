@@ -17,9 +17,7 @@
 #include "client/master/cache_age.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
-#include "common/types/error.h"
 #include "common/types/unbucketed.h"
-#include "gateway/admin/ldap/stored_mappings.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_transfer.h"
 #include "gateway/admin/standby/bucket_settings.h"
@@ -38,7 +36,6 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/interim_policy.h"
 #include "gateway/s3/model/key_ring_store.h"
-#include "gateway/s3/model/reached_level.h"
 #include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/stored_config.h"
@@ -73,11 +70,10 @@ absl::StatusOr<api::ReceiveSettingsResponse> ReceiveSettings(
   api::ReceiveSettingsResponse response;
   const std::string& source =
       request.has_bucket_deletion() ? request.bucket_deletion().source() : request.source();
-  RETURN_IF_ERROR(CheckLdapLevel(call.client, request.identities()));
   if (source.empty()) {
     ASSIGN_OR_RETURN(const auto names, s3::config::ReadIntegrationNames(call.client));
     response.mutable_integrations()->Assign(names.begin(), names.end());
-    response.set_atomic(s3::CheckReachedLevel(call.client, standby::kStagedTransfersLevel).ok());
+    response.set_atomic(true);  // a source of version 1.1 numbers its pages only then
     return response;
   }
   if (source == call.cluster_id() || !client::IsOneLine(source, kSourceBytesMax)) {

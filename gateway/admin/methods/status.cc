@@ -28,7 +28,6 @@
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/types/buckets.h"
-#include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/all_nodes.h"
@@ -256,12 +255,6 @@ absl::StatusOr<v1::Settings> GetSettings(Call& call, const api::GetSettingsReque
 
 absl::StatusOr<v1::Settings> UpdateSettings(Call& call, const v1::UpdateSettingsRequest& request) {
   ASSIGN_OR_RETURN(const auto response, call.client.controller().UpdateSettings(request));
-  if (request.compression() != v1::COMPRESSION_UNSPECIFIED &&
-      response.settings().compression() == v1::COMPRESSION_UNSPECIFIED) {
-    return MakeError(v1::REASON_NOT_SUPPORTED_YET,
-                     "the shard controller runs a release without compression, and has ignored "
-                     "that setting; finish the upgrade first");
-  }
   return response.settings();
 }
 

@@ -30,7 +30,6 @@
 #include "gateway/s3/model/minio_event_rules.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/webhooks.h"
-#include "gateway/s3/notify/acknowledge.h"
 #include "gateway/s3/notify/webhook_sender.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/events.pb.h"
@@ -45,27 +44,13 @@ struct WebhookUse {
   api::Webhook backlog;
 };
 
-// The responses count each shard once, unless a master runs an older release.
+// The responses count each shard once.
 absl::StatusOr<std::vector<v1::GetEventBacklogResponse>> ReadEventBacklogs(Call& call) {
-  client::MetadataClient& metadata = call.client.metadata();
   v1::GetEventBacklogRequest request;
   request.set_exact(true);
   request.set_qualified(true);
-  auto exact = client::AskAllShards<v1::GetEventBacklogResponse>(metadata, request, call.control());
-  // A response without `shards` is taken for that of the only group, and is returned alone.
-  const bool older = exact.ok() ? !exact->empty() && !exact->front().has_shards()
-                                : absl::IsUnimplemented(exact.status());
-  if (!older) return exact;
-  std::vector<v1::GetEventBacklogResponse> responses;
-  RETURN_IF_ERROR(metadata.ForEachGroup([&](GroupId group) -> absl::Status {
-    auto response =
-        metadata.Ask<v1::GetEventBacklogResponse>(client::Target(group), request, call.control());
-    // A still older release has no events.
-    if (absl::IsUnimplemented(response.status())) return absl::OkStatus();
-    if (response.ok()) responses.push_back(std::move(*response));
-    return response.status();
-  }));
-  return responses;
+  return client::AskAllShards<v1::GetEventBacklogResponse>(call.client.metadata(), request,
+                                                           call.control());
 }
 
 // By the name of the target.
@@ -84,33 +69,17 @@ absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
   return uses;
 }
 
-// From feature level 12 the masters erase them in the background. Below it they are fetched, and their number is
-// returned. Buckets may go on adding events, so that gives up after twice `expected`.
-absl::StatusOr<uint64_t> DiscardEvents(Call& call, const std::string& name, uint64_t expected) {
+// The masters erase them in the background.
+absl::Status DiscardEvents(Call& call, const std::string& name) {
   client::MetadataClient& metadata = call.client.metadata();
-  v1::FetchEventsRequest fetch;
-  fetch.set_target(name);
   v1::AcknowledgeEventsRequest discard;
   discard.set_target(name);
   discard.set_discard_all(true);
-  uint64_t total = 0;
-  RETURN_IF_ERROR(metadata.ForEachGroup([&](GroupId group) -> absl::Status {
-    const client::Target target(group);
-    absl::Status all =
-        metadata.Ask<v1::AcknowledgeEventsResponse>(target, discard, call.control()).status();
-    if (!absl::IsInvalidArgument(all) && !absl::IsUnimplemented(all)) return all;
-    for (const uint64_t limit = total + 2 * expected; total < limit;) {
-      ASSIGN_OR_RETURN(const auto fetched,
-                       metadata.Ask<v1::FetchEventsResponse>(target, fetch, call.control()));
-      if (fetched.events().empty()) break;
-      std::vector<const v1::Event*> events;
-      for (const v1::Event& event : fetched.events()) events.push_back(&event);
-      RETURN_IF_ERROR(s3::AcknowledgeEvents(call.client, group, name, events, call.control()));
-      total += fetched.events().size();
-    }
-    return absl::OkStatus();
-  }));
-  return total;
+  return metadata.ForEachGroup([&](GroupId group) {
+    return metadata
+        .Ask<v1::AcknowledgeEventsResponse>(client::Target(group), discard, call.control())
+        .status();
+  });
 }
 
 absl::StatusOr<api::AddWebhookResponse> AddWebhook(Call& call,
@@ -247,13 +216,12 @@ absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
   if (absl::IsNotFound(removed)) return absl::NotFoundError(removed.message());
   // On a full metadata disk, rules may change only after the events have freed their space.
   if (!is_broker) RETURN_IF_ERROR(removed);
-  // An endpoint may have discarded some of them meanwhile.
-  ASSIGN_OR_RETURN(const uint64_t here, DiscardEvents(call, name, events));
-  RETURN_IF_ERROR(DiscardEvents(call, s3::ReadQueueOf(name), /*expected=*/0).status());
+  RETURN_IF_ERROR(DiscardEvents(call, name));
+  RETURN_IF_ERROR(DiscardEvents(call, s3::ReadQueueOf(name)));
   RETURN_IF_ERROR(removed);
   api::RemoveWebhookResponse response;
   response.set_removed(name);
-  response.set_discarded_events(std::max(here, events));
+  response.set_discarded_events(events);
   return response;
 }
 

@@ -25,7 +25,6 @@
 #include "gateway/s3/model/destinations.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/interim_policy.h"
-#include "gateway/s3/model/reached_level.h"
 #include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/model/setting_table.h"
@@ -158,7 +157,6 @@ absl::Status SendBucketDeletions(client::Client& client, const std::string& dest
 absl::StatusOr<bool> ApplyBucketDeletion(client::Client& client, const BucketDeletion& deletion,
                                          absl::FunctionRef<absl::Status()> go_on) {
   RETURN_IF_ERROR(s3::CheckBucketName(deletion.name()));
-  RETURN_IF_ERROR(s3::CheckReachedLevel(client, kRetainedLevel));
   const client::WriterScope scope(v1::WRITER_STORE);
   const auto bucket = s3::Buckets(client).FindRecord(deletion.name(), s3::Freshness::kCurrent);
   RETURN_IF_ERROR(UnlessAbsent(bucket.status()));

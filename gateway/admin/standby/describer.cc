@@ -9,7 +9,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
-#include "client/records/storage.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -147,17 +146,14 @@ absl::StatusOr<bool> AreDescribed(client::Client& client, const api::Replication
   bool all = true;
   for (const api::SettingsProgress& progress : status.settings()) {
     if (progress.description_unix_ms() >= unix_ms) continue;
-    absl::Status asked;
-    if (asks) asked = client::CheckRecordLevel(client, recovery::kRecoveryLevel);
-    if (asks && asked.ok()) {
-      asked = client::Records(client, kRequestedDirectory)
-                  .Store(progress.destination(), absl::StrCat(MakeSeed()), std::nullopt)
-                  .status();
+    if (asks) {
+      const absl::Status asked =
+          client::Records(client, kRequestedDirectory)
+              .Store(progress.destination(), absl::StrCat(MakeSeed()), std::nullopt)
+              .status();
+      if (absl::IsPermissionDenied(asked)) continue;  // the role client may not ask for one
+      RETURN_IF_ERROR(asked);
     }
-    // Servers of version 1.0 write no description, and the role client may not ask for one.
-    if (ReasonOf(asked) == v1::REASON_NOT_SUPPORTED_YET || absl::IsPermissionDenied(asked))
-      continue;
-    RETURN_IF_ERROR(asked);
     all = false;
   }
   return all;

@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "common/base/byte_units.h"
 #include "common/types/key.h"
 #include "gateway/admin/message_json.h"
@@ -81,7 +80,7 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
     *page_for({Kind::kBucket, bucket.name()}, bucket).add_buckets() = bucket;
   }
   while (!skipped.empty()) skip_next();
-  // Version 1.0 refuses these, so they come last, in pages whose range is empty.
+  // These are not entries, so they come last, in pages whose range is empty.
   size_t removed = 0;
   for (const std::string& id : all.removed_users().names()) {
     if (removed++ % kPageEntriesMax == 0) {
@@ -105,26 +104,6 @@ void AddRemovedKeys(const std::vector<std::string>& ids,
     }
     *(i < kPageEntriesMax ? pages.front() : pages.back()).add_left_out() = key;
   }
-}
-
-bool RemoveRefusedLimits(const absl::Status& refusal, api::ReceiveSettingsRequest& page) {
-  if (!absl::StrContains(refusal.message(), "unknown field") &&
-      !absl::StrContains(refusal.message(), "requires feature level")) {
-    return false;
-  }
-  bool removed = false;
-  for (api::Identities::User& user : *page.mutable_identities()->mutable_users()) {
-    removed |= user.has_limits();
-    user.clear_limits();
-  }
-  for (api::BucketSettings& bucket : *page.mutable_buckets()) {
-    nlohmann::json others = ParseJson(bucket.others()).value_or(nlohmann::json::object());
-    removed |= others.erase("requests_per_second") + others.erase("bytes_per_second") > 0;
-    removed |= others.erase("compression") > 0;  // such a destination lacks it too
-    bucket.set_others(others.dump());
-    if (others.empty()) bucket.clear_others();
-  }
-  return removed;
 }
 
 }  // namespace ballast::admin::standby

@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "gateway/admin/contract.h"
 #include "gateway/admin/methods/identity_plan.h"
 #include "gateway/admin/standby/entries.h"
@@ -25,9 +24,5 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
 // sender may never have had it.
 void AddRemovedKeys(const std::vector<std::string>& ids,
                     std::vector<api::ReceiveSettingsRequest>& pages);
-
-// Returns whether `refusal` comes from a destination below feature level 12 and `page` had rate limits, which it then
-// removes. They must not hold up the other changes, such as a revoked key.
-bool RemoveRefusedLimits(const absl::Status& refusal, api::ReceiveSettingsRequest& page);
 
 }  // namespace ballast::admin::standby

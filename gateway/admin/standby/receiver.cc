@@ -18,7 +18,6 @@
 #include "gateway/admin/standby/own_settings.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/errors.h"
-#include "gateway/s3/model/reached_level.h"
 #include "gateway/s3/model/standby_role.h"
 
 namespace ballast::admin::standby {
@@ -57,12 +56,10 @@ absl::Status ReceiveBucket(s3::Buckets& buckets, const api::BucketSettings& sett
   ASSIGN_OR_RETURN(s3::Bucket bucket, buckets.FindCurrent(settings.name()));
   if (!bucket.view.empty()) return absl::OkStatus();
   if (!ApplyHarmlessRules(settings, bucket).empty()) {
-    const absl::Status status = buckets.ChangeRules(settings.name(), [&](s3::Bucket& current) {
+    RETURN_IF_ERROR(buckets.ChangeRules(settings.name(), [&](s3::Bucket& current) {
       ApplyHarmlessRules(settings, current);
       return absl::OkStatus();
-    });
-    // An upgrade of this store must not hold up the other settings.
-    if (ReasonOf(status) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(status);
+    }));
   }
   if (ApplyHarmless(settings, bucket).empty()) return absl::OkStatus();
   return buckets.Change(settings.name(),
@@ -137,12 +134,6 @@ absl::StatusOr<api::ReceiveSettingsResponse> Receiver::Receive(
     return response;
   }
   RETURN_IF_ERROR(CheckPage(page));
-  const absl::Status level = s3::CheckReachedLevel(call_.client, kStagedTransfersLevel);
-  if (ReasonOf(level) == v1::REASON_NOT_SUPPORTED_YET) {
-    ASSIGN_OR_RETURN(ReceivePlan plan, ApplyUnstaged(page));
-    return ApplyHarmlessSettings(std::move(plan));
-  }
-  RETURN_IF_ERROR(level);
   ASSIGN_OR_RETURN(const bool is_whole, staged_.Stage(page));
   if (!is_whole) return response;
   // A transfer that keeps failing must not hold up the next, unless that covers only one range.
@@ -151,24 +142,6 @@ absl::StatusOr<api::ReceiveSettingsResponse> Receiver::Receive(
   RETURN_IF_ERROR(staged_.Commit(page.source(), call_.access_key_id));
   ASSIGN_OR_RETURN(ReceivePlan plan, Complete(page.source(), /*resumes=*/!earlier.ok()));
   return ApplyHarmlessSettings(std::move(plan));
-}
-
-absl::StatusOr<ReceivePlan> Receiver::ApplyUnstaged(const api::ReceiveSettingsRequest& page) {
-  is_staged_ = false;
-  if (!page.identities().has_removed_users()) {  // those follow the last range
-    nlohmann::json& sources = state_.content()[kPartialField];
-    if (!sources.is_object()) sources = nlohmann::json::object();
-    if (sources.emplace(page.source(), true).second) {
-      const absl::Status stored = state_.Store();
-      // If it is too large, the lease could not be released.
-      if (!stored.ok()) ForgetPartialTransfer(state_, page.source());
-      RETURN_IF_ERROR(stored);
-    }
-  }
-  const WholeTransfer alone{.pages = {page}, .caller_key = call_.access_key_id};
-  ASSIGN_OR_RETURN(ReceivePlan plan, Apply(alone, /*resumes=*/false));
-  if (!page.has_through()) ForgetPartialTransfer(state_, page.source());
-  return plan;
 }
 
 absl::StatusOr<std::vector<std::string>> Receiver::Settle(bool dry_run, bool allow_incomplete) {
@@ -259,12 +232,7 @@ absl::StatusOr<bool> Receiver::Close(const Planned& planned, bool resumes) {
   });
   const auto go_on = [this] { return GoOn(call_, state_); };
   RETURN_IF_ERROR(WriteEntries(call_, state_, received));
-  api::Identities closures = PlanClosures(plan, planned.stored);
-  if (!is_staged_) {
-    closures.clear_policies();
-    closures.clear_groups();
-    closures.clear_users();
-  }
+  const api::Identities closures = PlanClosures(plan, planned.stored);
   RETURN_IF_ERROR(WriteIdentities(call_.client, closures, planned.stored, go_on));
   client::CacheAge::AwaitExpiry();
   if (!is_demoted) return true;

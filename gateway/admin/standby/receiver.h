@@ -20,7 +20,7 @@ absl::Status WithState(Call& call, absl::FunctionRef<absl::Status(Lease&)> work)
 // Renews the lease, unless the call was cancelled.
 absl::Status GoOn(Call& call, Lease& state);
 absl::Status WriteEntries(Call& call, Lease& state, const Entries& entries);
-// Of those that were applied page by page, below kStagedTransfersLevel. Unless `dry_run`, `state` forgets them.
+// Of those that version 1.1 applied page by page during its upgrade. Unless `dry_run`, `state` forgets them.
 void WarnOfPartialTransfers(Lease& state, bool dry_run, api::PromoteCopyResponse& response);
 
 // Applies each transfer of settings entirely or not at all (docs/internals/decisions/0062-atomic-transfers.md). After
@@ -43,7 +43,6 @@ class Receiver {
     ReceivePlan plan;
   };
 
-  absl::StatusOr<ReceivePlan> ApplyUnstaged(const api::ReceiveSettingsRequest& page);
   // Returns the errors, by source.
   std::map<std::string, absl::Status> CompleteInterrupted();
   absl::StatusOr<ReceivePlan> Complete(const std::string& source, bool resumes);
@@ -56,7 +55,6 @@ class Receiver {
   Call& call_;
   Lease& state_;
   StagedTransfers staged_;
-  bool is_staged_ = true;  // otherwise nothing would open a closure after the loss of the source
 };
 
 }  // namespace ballast::admin::standby

@@ -7,16 +7,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/public/client.h"
-#include "common/types/feature_level.h"
 #include "gateway/admin/contract.h"
 #include "gateway/admin/standby/lease.h"
 #include "gateway/s3/model/sealed_records.h"
 #include "protos/admin_standby.pb.h"
 
 namespace ballast::admin::standby {
-
-// Below it, a node could promote the store without completing a committed transfer.
-inline constexpr FeatureLevel kStagedTransfersLevel = 13;
 
 struct WholeTransfer {
   std::vector<api::ReceiveSettingsRequest> pages;  // at least one

@@ -29,7 +29,6 @@
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/recovery/consistent_rights.h"
 #include "gateway/replication/remote_bucket.h"
-#include "gateway/s3/ldap/person.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
 #include "gateway/s3/model/integration_rules.h"
@@ -181,7 +180,7 @@ absl::StatusOr<std::vector<api::BucketSettings>> ClaimBuckets(
       if (!is_excluded) status = CheckSettings(settings);
       if (is_excluded || !status.ok()) {
         settings = OnlyDenies(settings);
-        settings.set_cors("<");  // invalid, so that every release leaves the bucket out
+        settings.set_cors("<");  // invalid, so that the destination leaves the bucket out
         incomplete.insert(bucket.name);
       }
       all.push_back(std::move(settings));
@@ -197,10 +196,9 @@ absl::StatusOr<std::vector<api::BucketSettings>> ClaimBuckets(
 // Without `store`, which is then not a Ballast, it only removes their records.
 absl::Status TransferDeletions(client::Client& client, const std::string& destination,
                                s3::importer::RemoteStore* store,
-                               absl::FunctionRef<absl::Status()> go_on,
-                               std::vector<std::string>& warnings) {
-  absl::Status status =
-      SendBucketDeletions(client, destination, [&](const BucketDeletion& deletion) -> absl::Status {
+                               absl::FunctionRef<absl::Status()> go_on) {
+  return SendBucketDeletions(
+      client, destination, [&](const BucketDeletion& deletion) -> absl::Status {
         if (store == nullptr) return absl::OkStatus();
         RETURN_IF_ERROR(go_on());
         api::ReceiveSettingsRequest request;
@@ -210,12 +208,6 @@ absl::Status TransferDeletions(client::Client& client, const std::string& destin
         return absl::UnavailableError(
             absl::StrCat("the destination is still deleting the bucket '", deletion.name(), "'"));
       });
-  if (!absl::StrContains(status.message(), "bucket_deletion'") &&
-      !absl::StrContains(status.message(), "feature level")) {
-    return status;
-  }
-  warnings.emplace_back("deleted buckets stay at the destination until you upgrade it");
-  return absl::OkStatus();
 }
 
 absl::Status CompareIntegrations(client::Client& client, const api::ReceiveSettingsResponse& copy,
@@ -224,26 +216,6 @@ absl::Status CompareIntegrations(client::Client& client, const api::ReceiveSetti
   const std::string lack = s3::config::LackingIntegrations(
       "the copy", needed, {copy.integrations().begin(), copy.integrations().end()});
   if (!lack.empty()) warnings.push_back(lack);
-  return absl::OkStatus();
-}
-
-// They must not hold up the other changes, such as a revoked key.
-absl::Status RemoveRefusedLdap(s3::importer::RemoteStore& store, StoredIdentities& stored,
-                               std::vector<std::string>& warnings) {
-  if (stored.lacks_mappings)
-    warnings.emplace_back("LDAP mappings are left out: a record that they need cannot be read");
-  const auto is_ldap = [](const auto& user) { return s3::ldap::IsDirectoryUser(user.second); };
-  if (stored.mappings.empty() && absl::c_none_of(stored.users, is_ldap)) return absl::OkStatus();
-  api::ReceiveSettingsRequest probe;
-  probe.mutable_identities()->mutable_ldap();
-  absl::Status status = Post(store, probe).status();
-  if (!absl::StrContains(status.message(), "unknown field") &&
-      !absl::StrContains(status.message(), "requires feature level")) {
-    return status;
-  }
-  stored.mappings.clear();
-  std::erase_if(stored.users, is_ldap);
-  warnings.emplace_back("LDAP users and mappings are left out: upgrade the destination");
   return absl::OkStatus();
 }
 
@@ -276,8 +248,8 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   ASSIGN_OR_RETURN(const auto probe, Post(store, {}));
   TransferResult result;
   // First, because a new bucket of the same name needs the remote one. A failure delays no setting.
-  const absl::Status deleted = TransferDeletions(
-      client, destination_name, probe.has_value() ? &store : nullptr, go_on, result.warnings);
+  const absl::Status deleted =
+      TransferDeletions(client, destination_name, probe.has_value() ? &store : nullptr, go_on);
   if (!probe.has_value()) return TransferResult{.unsupported = true};
   if (!KeepsSecrets(destination)) {
     return absl::FailedPreconditionError(absl::StrCat(
@@ -288,7 +260,9 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   ASSIGN_OR_RETURN(SourceRecords records, ReadSourceRecords(client, go_on, result.warnings));
   auto& [stored, lacking, all_buckets, removed_keys] = records;
   result.identities = RecordPathsOf(stored);
-  RETURN_IF_ERROR(RemoveRefusedLdap(store, stored, result.warnings));
+  if (stored.lacks_mappings)
+    result.warnings.emplace_back(
+        "LDAP mappings are left out: a record that they need cannot be read");
   std::set<EntryName> unreadable;
   for (const std::string& name : lacking.policies) unreadable.insert({Kind::kPolicy, name});
   for (const std::string& name : lacking.groups) unreadable.insert({Kind::kGroup, name});
@@ -304,25 +278,11 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   std::vector<api::ReceiveSettingsRequest> pages =
       PlanPages(destination.SourceId(client.cluster().cluster_id()), stored, buckets, unreadable);
   AddRemovedKeys(removed_keys, pages);
-  if (probe->atomic()) NumberPages(pages);
+  NumberPages(pages);
   for (api::ReceiveSettingsRequest& page : pages) {
     RETURN_IF_ERROR(go_on());
     page.mutable_left_out()->Add(left_out.begin(), left_out.end());
-    auto posted = Post(store, page);
-    if (RemoveRefusedLimits(posted.status(), page)) {
-      constexpr char kWarning[] =
-          "compression and rate limits are left out: upgrade the destination";
-      if (!absl::c_linear_search(result.warnings, kWarning)) result.warnings.emplace_back(kWarning);
-      posted = Post(store, page);
-    }
-    if (page.identities().has_removed_users() &&
-        absl::StrContains(posted.status().message(), "removed_users")) {
-      result.warnings.emplace_back(
-          "the names of removed users are left out: upgrade the destination");
-      break;
-    }
-    RETURN_IF_ERROR(posted.status());
-    const auto& response = *posted;
+    ASSIGN_OR_RETURN(const auto response, Post(store, page));
     if (!response.has_value()) {
       return absl::UnavailableError("destination: the response is not that of the admin API");
     }
@@ -351,7 +311,7 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
 }
 
 absl::Status CheckNotPromoted(s3::importer::RemoteStore& store, const std::string& cluster_id) {
-  // Every release reports a promotion before it refuses this invalid, empty range.
+  // A store reports a promotion before it refuses this invalid, empty range.
   api::ReceiveSettingsRequest request;
   request.set_source(cluster_id);
   request.mutable_after()->set_kind("none");

@@ -10,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/admin/access_keys.h"
-#include "client/records/storage.h"
 #include "common/base/printable.h"
 #include "common/env/clock.h"
 #include "common/types/write_fence.h"
@@ -200,7 +199,6 @@ class Coordinator {
   }
 
   absl::Status Check() {
-    RETURN_IF_ERROR(client::CheckRecordLevel(call_.client, kWriteFenceLevel, &call_.cancel));
     if (NeedsLink() && Url().empty()) {
       return absl::InvalidArgumentError(
           "--url must give the S3 address at which the other store reaches this one");

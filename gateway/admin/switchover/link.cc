@@ -8,7 +8,6 @@
 #include "client/admin/access_keys.h"
 #include "client/master/cache_age.h"
 #include "client/master/writer_scope.h"
-#include "client/records/storage.h"
 #include "common/base/uuid.h"
 #include "common/types/history.h"
 #include "common/types/write_fence.h"
@@ -117,7 +116,6 @@ absl::Status RemoveLinkKey(Call& call, const std::string& peer) {
 }
 
 absl::Status Connect(Call& call, const StepRequest& request, Record& record) {
-  RETURN_IF_ERROR(client::CheckRecordLevel(call.client, kWriteFenceLevel, &call.cancel));
   RETURN_IF_ERROR(CheckOnlySource(call, request.peer()));
   if (request.url().empty()) {
     ASSIGN_OR_RETURN(const s3::Destination known, OpenDestination(call, record.destination()));

@@ -10,14 +10,10 @@
 #include "client/admin/records.h"
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
-#include "common/types/feature_level.h"
 #include "gateway/replication/core/check_state.h"
 #include "protos/admin_replication.pb.h"
 
 namespace ballast::replication {
-
-// From this level on, masters count repairs and can have a damaged replica replaced.
-inline constexpr FeatureLevel kCopyCheckLevel = 13;
 
 struct StoredCheck {
   CheckState state;

@@ -8,7 +8,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/object/versions.h"
-#include "client/records/storage.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -284,10 +283,6 @@ absl::StatusOr<bool> CopyComparison::IsHidden(const std::string& name,
 absl::Status CopyComparison::Repair(CheckedKey& key) {
   if (key.difference.resend.empty()) return absl::OkStatus();
   const ResendMode mode{.counts_repair = options_.background, .damaged = key.damage.size != 0};
-  // An older master would ignore the flag, and the delivery would accept the damaged replica.
-  if (mode.damaged) {
-    RETURN_IF_ERROR(client::CheckRecordLevel(context_.client, kCopyCheckLevel, &context_.cancel));
-  }
   RETURN_IF_ERROR(ResendEntries(context_.client, context_.target.id,
                                 KeyPrefixOf(context_.bucket.name) + key.name, key.difference.resend,
                                 context_.cancel, mode));

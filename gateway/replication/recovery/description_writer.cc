@@ -14,7 +14,6 @@
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
 #include "client/object/versions.h"
-#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
@@ -278,7 +277,6 @@ class DescriptionWriter {
 absl::StatusOr<Described> WriteDescription(client::Client& client, const s3::StoreRule& rule,
                                            uint64_t unix_ms, client::Cancellation& cancel,
                                            absl::FunctionRef<absl::Status()> go_on) {
-  RETURN_IF_ERROR(client::CheckRecordLevel(client, kRecoveryLevel, &cancel));
   ASSIGN_OR_RETURN(const client::SealingKeys::Keys keys, client::SealingKeys(client).Fetch());
   if (keys.current.empty()) {
     return MakeError(v1::REASON_NOT_SUPPORTED_YET,

@@ -21,7 +21,7 @@ struct Described {
 // writes a description, and deletes what is no longer needed. `unix_ms` is the masters' present time.
 //
 // Requires: one caller at a time for a destination, which `go_on` confirms before each write.
-// Failure: NOT_SUPPORTED_YET without a sealing key or during an upgrade. The last description stays usable.
+// Failure: NOT_SUPPORTED_YET without a sealing key. The last description stays usable.
 absl::StatusOr<Described> WriteDescription(client::Client& client, const s3::StoreRule& rule,
                                            uint64_t unix_ms, client::Cancellation& cancel,
                                            absl::FunctionRef<absl::Status()> go_on);

@@ -88,7 +88,7 @@ absl::StatusOr<std::string> SealFile(const std::string& key, const std::string& 
   std::string blocks;
   for (size_t begin = 0; begin < plain.size(); begin += kBlockBytes) {
     // The envelope keeps a block's first bytes from being taken for one.
-    const client::Envelope envelope{kRecoveryLevel, plain.substr(begin, kBlockBytes)};
+    const client::Envelope envelope{client::kRecordLevelBase, plain.substr(begin, kBlockBytes)};
     ASSIGN_OR_RETURN(const std::string block,
                      client::CompressRecord(client::EncodeEnvelope(envelope)));
     absl::StrAppend(&blocks, absl::Dec(block.size(), absl::kZeroPad8), block);

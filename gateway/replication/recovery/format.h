@@ -8,7 +8,6 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/types/feature_level.h"
 #include "protos/recovery_log.pb.h"
 
 // The names and contents of recovery files (docs/internals/formats/recovery_files.md). No I/O.
@@ -20,7 +19,6 @@ using v1::recovery_log::Catalog;
 using v1::recovery_log::Description;
 using v1::recovery_log::Page;
 
-inline constexpr FeatureLevel kRecoveryLevel = 13;
 inline constexpr char kDescriptions[] = "descriptions/";
 inline constexpr char kTargets[] = "targets/";
 

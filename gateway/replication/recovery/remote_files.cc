@@ -33,11 +33,9 @@ absl::StatusOr<bool> KeepsFilesHidden(s3::importer::Store& store) {
   ASSIGN_OR_RETURN(const auto buckets, store.CallWithRetries(request));
   if (s3::importer::HeaderOf(buckets.headers, "server") != "Ballast") return false;
   request.bucket = kUnbucketed;
-  const auto reply = store.CallWithRetries(request.With("GET", {{"versioning", ""}}));
-  if (s3::importer::ErrorCodeOf(reply.status()) == "InvalidBucketName")
-    return false;  // version 1.0
-  RETURN_IF_ERROR(reply.status());
-  return reply->headers.contains(s3::kEntriesHeader);
+  ASSIGN_OR_RETURN(const auto reply,
+                   store.CallWithRetries(request.With("GET", {{"versioning", ""}})));
+  return reply.headers.contains(s3::kEntriesHeader);
 }
 
 RemoteFiles::RemoteFiles(s3::importer::Store& store, std::string bucket, std::string source)

@@ -113,7 +113,7 @@ absl::Status PutObjectAcl(Call& call) {
     update.remove_prefixes = {kObjectGrantsName};
     update.version_id = call.version_id();
     update.if_generation_match = object.generation();
-    RETURN_IF_ERROR(ExplainMissing(call, UpdateObject(call, update)));
+    RETURN_IF_ERROR(ExplainMissing(call, call.client.UpdateMetadata(call.key(), update)));
     AddVersionId(call, object.version_id());
     return absl::OkStatus();
   }));

@@ -260,7 +260,7 @@ absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, const FoundSource& sou
     object.clear_metadata();
     client::AddMetadata(digests, object);
   }
-  RETURN_IF_ERROR(UpdateObject(call, update));
+  RETURN_IF_ERROR(call.client.UpdateMetadata(call.key(), update));
   return WrittenObject(UpdatedMetadata(object, update), object.size_bytes(), object.version_id());
 }
 

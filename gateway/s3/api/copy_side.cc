@@ -18,7 +18,6 @@
 #include "gateway/s3/api/replicas.h"
 #include "gateway/s3/model/copy_sources.h"
 #include "gateway/s3/model/errors.h"
-#include "gateway/s3/model/reached_level.h"
 #include "gateway/s3/model/standby_role.h"
 
 namespace ballast::s3 {
@@ -88,8 +87,6 @@ absl::Status RetainReplica(Call& call) {
                      "this needs s3:ReplicateDelete from a policy of the user, not of the bucket");
   }
   RETURN_IF_ERROR(CheckNotPromoted(call));
-  // An older master would delete the entry without retaining it.
-  RETURN_IF_ERROR(CheckReachedLevel(call.client, kRetainedLevel));
   const absl::Status status = AgainIfReplaced(call, [&call] { return RetainTarget(call); });
   if (ReasonOf(status) == v1::REASON_OBJECT_LOCKED) {
     call.response.AddHeader(kLockedHeader, "true");
@@ -109,16 +106,6 @@ absl::Status ReportSource(Call& call) {
   report->reported_unix_ms = call.begun_unix_ms;
   RETURN_IF_ERROR(StoreSourceReport(call.client, *std::move(report)));
   return call.response.Send(204);
-}
-
-absl::Status AnnounceRetention(Call& call) {
-  // Other clients must not depend on every group of masters.
-  if (!call.received.Find(kReplicationHeader).has_value()) return absl::OkStatus();
-  absl::Status status = CheckReachedLevel(call.client, kRetainedLevel);
-  if (status.ok()) call.response.AddHeader(kRetainsHeader, "true");
-  // After any other error the source must ask again, or it would skip deletions.
-  if (ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET) return absl::OkStatus();
-  return status;
 }
 
 absl::Status CheckNotPromoted(Call& call) {

@@ -19,8 +19,6 @@ inline constexpr Parameter kSourceReport{"report", kQuery};
 absl::Status RetainReplica(Call& call);
 absl::Status ReportSource(Call& call);
 
-// Tells a source of these two operations, if the masters support them.
-absl::Status AnnounceRetention(Call& call);
 // InvalidBucketState if the request's bucket has taken over from its source.
 absl::Status CheckNotPromoted(Call& call);
 

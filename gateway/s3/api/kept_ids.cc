@@ -3,17 +3,9 @@
 
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
-#include "common/types/feature_level.h"
 #include "gateway/s3/api/versions.h"
-#include "gateway/s3/model/reached_level.h"
 
 namespace ballast::s3 {
-namespace {
-
-// An older master would give the entry another id than its peers.
-constexpr FeatureLevel kKeptIdsLevel = 13;
-
-}  // namespace
 
 std::optional<uint64_t> RememberVersionId(Call& call, absl::string_view text) {
   const std::optional<uint64_t> id = ReadVersionId(text);
@@ -49,7 +41,6 @@ absl::StatusOr<std::string> RequestedKeptId(Call& call) {
   const absl::string_view text = call.arguments.Text(param::kImportedId);
   if (!CanKeepVersionId(text) || call.version_id().has_value()) return "";
   RETURN_IF_ERROR(AuthorizeReplication(call, call.name.key, "setting the version id"));
-  RETURN_IF_ERROR(CheckReachedLevel(call.client, kKeptIdsLevel));
   RememberVersionId(call, text);
   return EncodeKeptId(text);
 }

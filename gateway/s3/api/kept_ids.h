@@ -22,7 +22,7 @@ std::string KnownVersionId(const Call& call, uint64_t version_id);
 std::string FindVersionId(Call& call, uint64_t version_id);
 
 // The value of kKeptIdName for the request's new entry; empty unless it has both an imported time and
-// an id that can be kept. AccessDenied; NOT_SUPPORTED_YET during an upgrade.
+// an id that can be kept. AccessDenied.
 absl::StatusOr<std::string> RequestedKeptId(Call& call);
 
 }  // namespace ballast::s3

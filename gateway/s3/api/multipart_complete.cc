@@ -143,7 +143,7 @@ absl::StatusOr<ChosenParts> ChooseParts(const std::vector<NamedPart>& named_part
     const auto found = upload.parts.find(named.number);
     if (found == upload.parts.end()) return InvalidPart(named.number, "was not uploaded");
     const v1::PartInfo& part = found->second;
-    // An endpoint of an older release, or a gRPC client, stores a part as it is.
+    // A gRPC client stores a part as it is.
     if (IsEncrypted(part) != (IsEncrypted(upload.info) && !IsCiphertextUpload(upload.info)))
       return InvalidPart(named.number, "is not encrypted like its upload");
     if (!named.etag.empty() && named.etag != EtagOf(part))

@@ -7,7 +7,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "client/master/metadata_client.h"
 #include "common/base/status_macros.h"
 #include "common/types/events.h"
 #include "gateway/s3/api/edited_state.h"
@@ -21,20 +20,6 @@
 
 namespace ballast::s3 {
 namespace {
-
-// An older master would accept the rules and ignore their notifications.
-absl::Status CheckEventsSupported(client::Client& client, FeatureLevel level) {
-  ASSIGN_OR_RETURN(const auto groups, client.metadata().AskGroups<v1::GetGroupStatusResponse>(
-                                          v1::GetGroupStatusRequest(), {}));
-  for (const auto& [group, status] : groups) {
-    if (status.feature_level() < level) {
-      return MakeError(kServiceUnavailable,
-                       absl::StrCat("notifications require feature level ", level,
-                                    "; upgrade all masters of group ", group.value()));
-    }
-  }
-  return absl::OkStatus();
-}
 
 absl::Status CheckWebhooksExist(client::Client& client, const v1::Notifications& notifications) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, Webhooks(client).Names());
@@ -94,10 +79,7 @@ absl::Status PutBucketNotification(Call& call) {
     if (current.notification.empty()) return call.response.Send(200);
   } else {
     RETURN_IF_ERROR(CheckWebhooksExist(call.client, notifications));
-    const bool has_brokers = NamesBrokers(text);
-    if (has_brokers) RETURN_IF_ERROR(CheckBrokersExist(call, notifications));
-    RETURN_IF_ERROR(
-        CheckEventsSupported(call.client, has_brokers ? kLosslessEventsLevel : kEventsLevel));
+    if (NamesBrokers(text)) RETURN_IF_ERROR(CheckBrokersExist(call, notifications));
   }
   RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&](Bucket& bucket) {
     RETURN_IF_ERROR(CheckEdited(call, bucket));

@@ -33,18 +33,6 @@ absl::Status Conflict() {
   return MakeError(kConditionConflict, "the object was changed by a concurrent request; try again");
 }
 
-// For masters below feature level 1, which cannot update metadata: stores the object again.
-absl::Status RewriteObject(Call& call, const client::MetadataUpdate& update) {
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
-  client::PutOptions put;
-  put.metadata = UpdatedMetadata(object, update);
-  SetEntry(put.metadata, kEtagName, EtagOf(object));
-  put.replicas = object.follows_default_replicas() ? 0 : object.wanted_replicas();
-  put.if_generation_match = update.if_generation_match.value_or(object.generation());
-  ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object));
-  return call.client.Put(object.key(), *source, put).status();
-}
-
 }  // namespace
 
 absl::Status CheckKey(const ObjectName& name) {
@@ -236,20 +224,14 @@ client::MetadataPairs UpdatedMetadata(const v1::ObjectInfo& object,
   return metadata;
 }
 
-absl::Status UpdateObject(Call& call, const client::MetadataUpdate& update) {
-  absl::Status status = call.client.UpdateMetadata(call.key(), update);
-  if (ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET) status = RewriteObject(call, update);
-  return status;
-}
-
 absl::Status UpdateVersion(Call& call, client::MetadataUpdate update) {
   update.version_id = call.version_id();
   return AgainIfReplaced(call, [&]() -> absl::Status {
     if (call.bucket.versioning.empty() && !call.version_id().has_value())
-      return UpdateObject(call, update);
+      return call.client.UpdateMetadata(call.key(), update);
     ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
     update.if_generation_match = object.generation();
-    RETURN_IF_ERROR(ExplainMissing(call, UpdateObject(call, update)));
+    RETURN_IF_ERROR(ExplainMissing(call, call.client.UpdateMetadata(call.key(), update)));
     AddVersionId(call, object.version_id());
     return absl::OkStatus();
   });

@@ -102,9 +102,7 @@ absl::Status AgainIfReplaced(Call& call, const std::function<absl::Status()>& at
 // The object's metadata as `update` would leave it.
 client::MetadataPairs UpdatedMetadata(const v1::ObjectInfo& object,
                                       const client::MetadataUpdate& update);
-// Changes the metadata of the request's object in one step.
-absl::Status UpdateObject(Call& call, const client::MetadataUpdate& update);
-// The same for the version that the request names, for its tags or its ACL. Adds the version's headers.
+// Changes the metadata of the version that the request names, for its tags or its ACL. Adds the version's headers.
 absl::Status UpdateVersion(Call& call, client::MetadataUpdate update);
 
 }  // namespace ballast::s3

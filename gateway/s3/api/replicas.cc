@@ -131,6 +131,7 @@ void AddBucketId(Call& call) {
   call.response.AddHeader(kBucketIdHeader, OwnBucketId(call));
   call.response.AddHeader(kEntriesHeader, "accepted");
   call.response.AddHeader(kCiphertextHeader, "accepted");
+  call.response.AddHeader(kRetainsHeader, "true");
 }
 
 std::optional<std::string> AccessForPeer(const Call& call, absl::string_view key,
@@ -149,7 +150,7 @@ absl::Status PutReplicaAccess(Call& call) {
     ASSIGN_OR_RETURN(client::MetadataUpdate update,
                      PlanAccessUpdate(object, call.arguments.Text(param::kEntries)));
     update.version_id = call.version_id();
-    return ExplainMissing(call, UpdateObject(call, update));
+    return ExplainMissing(call, call.client.UpdateMetadata(call.key(), update));
   }));
   return call.response.Send(200);
 }

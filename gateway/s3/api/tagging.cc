@@ -26,7 +26,7 @@ absl::Status UpdateCheckedTags(Call& call, const Tags& tags, client::MetadataUpd
     RETURN_IF_ERROR(AuthorizeChange(call, object, tags));
     RETURN_IF_ERROR(CheckEdited(call, object));
     update.if_generation_match = object.generation();
-    RETURN_IF_ERROR(ExplainMissing(call, UpdateObject(call, update)));
+    RETURN_IF_ERROR(ExplainMissing(call, call.client.UpdateMetadata(call.key(), update)));
     AddVersionId(call, object.version_id());
     return absl::OkStatus();
   });

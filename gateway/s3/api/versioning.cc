@@ -3,7 +3,6 @@
 
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
-#include "gateway/s3/api/copy_side.h"
 #include "gateway/s3/api/edited_state.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/permissions.h"
@@ -66,7 +65,6 @@ absl::Status GetBucketVersioning(Call& call) {
   pugi::xml_document document;
   const pugi::xml_node root = AddRoot(document, "VersioningConfiguration");
   if (!bucket.versioning.empty()) AddText(root, "Status", bucket.versioning);
-  RETURN_IF_ERROR(AnnounceRetention(call));
   AddBucketId(call);
   return SendXml(call, ToText(document));
 }

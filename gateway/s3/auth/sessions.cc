@@ -12,7 +12,7 @@
 #include "gateway/s3/auth/digest.h"
 
 // A token is BASE64(ID "\n" PARENT_ID "\n" EXPIRES_UNIX_MS [" " TAGS [" " IDENTITY]] "\n" POLICY) "."
-// BASE64(TAG). Releases that know no session tags or identities refuse a token that has them.
+// BASE64(TAG).
 
 namespace ballast::s3 {
 namespace {

@@ -12,9 +12,6 @@
 namespace ballast::s3::ldap {
 namespace {
 
-// No login succeeds without a mapping, so this also keeps users from nodes that would refuse them.
-constexpr FeatureLevel kMappingsLevel = 13;
-
 nlohmann::json EncodeTable(const MappingTable& table) {
   nlohmann::json encoded = nlohmann::json::object();
   for (const auto& entry : table) {
@@ -48,9 +45,8 @@ absl::StatusOr<Mapping*> MappingOf(MappingTable& table, absl::string_view dn) {
 }
 
 std::string EncodeMappings(const Mappings& mappings) {
-  nlohmann::json record = {{"users", EncodeTable(mappings.users)},
-                           {"groups", EncodeTable(mappings.groups)}};
-  client::RequireLevel(record, kMappingsLevel);
+  const nlohmann::json record = {{"users", EncodeTable(mappings.users)},
+                                 {"groups", EncodeTable(mappings.groups)}};
   return client::RecordText(record);
 }
 

@@ -39,7 +39,7 @@ absl::StatusOr<Mappings> DecodeMappings(absl::string_view text);
 
 absl::StatusOr<Mappings> ReadMappings(client::Client& client);
 // Writes the result of `change` if it differs, with sorted policies and without empty entries.
-// Repeats that if another writer was faster. NOT_SUPPORTED_YET below feature level 13.
+// Repeats that if another writer was faster.
 absl::Status ChangeMappings(client::Client& client,
                             absl::FunctionRef<absl::Status(Mappings&)> change);
 

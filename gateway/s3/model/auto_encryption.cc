@@ -3,7 +3,6 @@
 
 #include "client/admin/records.h"
 #include "client/master/cache_age.h"
-#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/unbucketed.h"
@@ -40,11 +39,8 @@ absl::Status WriteAutoMode(client::Client& client, bool kms) {
 absl::Status StoreAutoMode(client::Client& client, const KeyFiles& files, bool was_on) {
   KeyRingStore ring(client, files);
   // A start does not wait for Vault: writes fail until it responds.
-  if (const auto names = ring.vault_keys()->Names(); names.ok() && !names->empty()) {
-    const absl::Status level = client::CheckRecordLevel(client, kKmsLevel, nullptr);
-    if (ReasonOf(level) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(level);
-    return WriteAutoMode(client, level.ok());
-  }
+  if (const auto names = ring.vault_keys()->Names(); names.ok() && !names->empty())
+    return WriteAutoMode(client, /*kms=*/true);
   if (was_on) {  // until the ring needs a key off the disks, other nodes may have none
     ASSIGN_OR_RETURN(const auto stored, ring.Describe());
     if (!stored.has_value() || stored->master_source != crypto::MasterKey::Source::kKeyFile) {
@@ -54,7 +50,7 @@ absl::Status StoreAutoMode(client::Client& client, const KeyFiles& files, bool w
   const absl::Status kms = ring.named_keys().CurrentKey("").status();
   if (!kms.ok()) {
     if (was_on) return absl::OkStatus();
-    if (!absl::IsUnimplemented(kms) && ReasonOf(kms) != v1::REASON_NOT_SUPPORTED_YET) return kms;
+    if (!absl::IsUnimplemented(kms)) return kms;
     RETURN_IF_ERROR(ring.CurrentKey().status());
   }
   return WriteAutoMode(client, kms.ok());

@@ -9,7 +9,7 @@
 #include "gateway/s3/model/key_files.h"
 
 // The store's rule that every bucket has default encryption (docs/s3/encryption.md#all-buckets). It
-// acts through the buckets' records, so endpoints of every release obey it. Failure: the client's.
+// acts through the buckets' records. Failure: the client's.
 
 namespace ballast::s3 {
 
@@ -23,7 +23,7 @@ absl::Status ApplyAutoEncryption(client::Client& client, Bucket& bucket);
 
 // On return, no endpoint stores an unencrypted object. Idempotent, and finishes an interrupted call.
 // Fails as KeyRingStore, and changes nothing, if the rule is off and there is no master key.
-// The default is SSE-KMS if `files` or Vault has a named key and the cluster has kKmsLevel, and else SSE-S3.
+// The default is SSE-KMS if `files` or Vault has a named key, and else SSE-S3.
 absl::Status EnableAutoEncryption(client::Client& client, const KeyFiles& files);
 absl::Status EnableAutoEncryption(client::Client& client, const std::string& key_file);
 // Buckets keep their defaults. Idempotent.

@@ -51,7 +51,7 @@ struct Bucket {
   std::string website = "";             // XML
   std::string transition_minimum = "";  // given with `lifecycle`; empty: the default
   bool policy_for_anonymous = false;    // signed requests ignore `policy`, as in MinIO
-  // JSON. Each is empty if the bucket never had the setting, and needs ChangeRules and feature level 9.
+  // JSON. Each is empty if the bucket never had the setting, and needs ChangeRules.
   std::string undo = "";
   std::string snapshots = "";
   std::string replication = "";
@@ -67,10 +67,10 @@ struct Bucket {
   // Stored, as names with spaces between them; see iam::BucketAccess.
   std::string namesakes = "";
   std::string policy_strangers = "";
-  // Stored; either needs feature level 12.
+  // Stored.
   uint64_t requests_per_second = 0;
   uint64_t bytes_per_second = 0;
-  // Stored: "on", "off" or "default"; empty if it never was set. Needs ChangeRules and feature level 13.
+  // Stored: "on", "off" or "default"; empty if it never was set. Needs ChangeRules.
   std::string compression = "";
 
   RateLimits limits() const { return {requests_per_second, bytes_per_second}; }

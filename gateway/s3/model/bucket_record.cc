@@ -6,17 +6,13 @@
 #include <string>
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "client/records/envelope.h"
 #include "client/records/migrations.h"
 #include "gateway/s3/model/buckets.h"
-#include "gateway/s3/model/encryption_setting.h"
-#include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/setting_table.h"
-#include "gateway/s3/model/stored_access.h"
 
 namespace ballast::s3 {
 namespace {
@@ -37,23 +33,11 @@ json ToJson(const Bucket& bucket) {
 // Clients' texts need not be UTF-8.
 std::string EncodeBucket(const Bucket& bucket) {
   json record = ToJson(bucket);
-  if (bucket.limits().any()) {
-    client::RequireLevel(record, kRateLimitsLevel);
-  } else {
+  if (!bucket.limits().any()) {
     record.erase("requests_per_second");
     record.erase("bytes_per_second");
   }
-  if (bucket.compression.empty()) {
-    record.erase("compression");
-  } else {
-    client::RequireLevel(record, kSpaceSavingLevel);
-  }
-  if (EncryptionSetting::Load(bucket.encryption).needs_level()) {
-    client::RequireLevel(record, kKmsLevel);
-  }
-  // Version 1.0 could not send these rules to the shards.
-  if (NamesReadEvents(bucket.notification) || NamesBrokers(bucket.notification))
-    client::RequireLevel(record, kSpaceSavingLevel);
+  if (bucket.compression.empty()) record.erase("compression");
   return client::RecordText(record);
 }
 

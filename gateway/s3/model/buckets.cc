@@ -2,14 +2,12 @@
 #include "gateway/s3/model/buckets.h"
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/protection.h"
 #include "client/admin/records.h"
 #include "client/object/history.h"
 #include "client/object/uploads.h"
 #include "client/object/versions.h"
-#include "client/records/storage.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -73,12 +71,11 @@ absl::StatusOr<Bucket> UnlessView(absl::StatusOr<Bucket> record) {
 }
 
 // It has targets of replication, and no other setting.
-absl::Status CheckUnbucketed(client::Client& client, Bucket record) {
+absl::Status CheckUnbucketed(Bucket record) {
   record.replication.clear();
   record.rules_pending = false;
-  return EncodeBucket(record) == EncodeBucket(Bucket())
-             ? client::CheckRecordLevel(client, kUnbucketedLevel)
-             : CheckBucketName(record.name);
+  return EncodeBucket(record) == EncodeBucket(Bucket()) ? absl::OkStatus()
+                                                        : CheckBucketName(record.name);
 }
 
 absl::Status Contended() {
@@ -124,7 +121,7 @@ void Buckets::ParseSettings(Bucket& bucket) {
 }
 
 absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
-  if (bucket.name == kUnbucketed) RETURN_IF_ERROR(CheckUnbucketed(client_, bucket));
+  if (bucket.name == kUnbucketed) RETURN_IF_ERROR(CheckUnbucketed(bucket));
   std::string text = EncodeBucket(bucket);
   if (bucket.generation == 0 && bucket.periods_unix_ms.size() > 1) {
     ASSIGN_OR_RETURN(text, DeletedBuckets(client_).EncodeRestored(bucket));
@@ -246,7 +243,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
       RETURN_IF_ERROR(DeletedBuckets(client_).BeginPeriod(created));
     }
     created.rules_pending = HasShardRules(created);
-    if (created.rules_pending) RETURN_IF_ERROR(CheckRulesSupported(fresh.name));
+    if (created.rules_pending) RETURN_IF_ERROR(CheckGroupsTakeRules(fresh.name));
     ASSIGN_OR_RETURN(const bool stored, Store(created));
     if (!stored) continue;
     BeginClockHistory(client_);
@@ -303,13 +300,6 @@ absl::Status Buckets::RemoveView(const Bucket& record) {
   return ReasonOf(status) == v1::REASON_GENERATION_MISMATCH ? Contended() : status;
 }
 
-absl::Status Buckets::CheckHistorySupported() {
-  if (history_supported_) return absl::OkStatus();
-  RETURN_IF_ERROR(client::History(client_).CheckSupported());
-  history_supported_ = true;
-  return absl::OkStatus();
-}
-
 absl::Status Buckets::Purge(const Bucket& deleted) {
   const std::string key = KeyOf(deleted.name);
   // If somebody else has finished this purge meanwhile, uploads and deleted entries may be those of a new bucket.
@@ -330,19 +320,16 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
     }
   }
   ASSIGN_OR_RETURN(const bool kept, DeletedBuckets(client_).Keep(deleted, key));
-  const bool needs_removal = kept || HasShardRules(deleted);
-  if (needs_removal || CheckHistorySupported().ok()) {
-    ASSIGN_OR_RETURN(const bool finished, is_finished());
-    if (finished) return absl::OkStatus();
-    // This also detaches its deleted entries from the name.
-    v1::SetBucketRulesRequest none;
-    none.set_bucket(deleted.name);
-    none.set_revision(deleted.generation);
-    const absl::Status removed = client::Versions(client_).SetRules(none);
-    const bool is_full =
-        ReasonOf(removed) == v1::REASON_NO_SPACE || ReasonOf(removed) == v1::REASON_METADATA_FULL;
-    if (needs_removal || !is_full) RETURN_IF_ERROR(removed);
-  }
+  ASSIGN_OR_RETURN(const bool finished, is_finished());
+  if (finished) return absl::OkStatus();
+  // This also detaches its deleted entries from the name.
+  v1::SetBucketRulesRequest none;
+  none.set_bucket(deleted.name);
+  none.set_revision(deleted.generation);
+  const absl::Status removed = client::Versions(client_).SetRules(none);
+  const bool is_full =
+      ReasonOf(removed) == v1::REASON_NO_SPACE || ReasonOf(removed) == v1::REASON_METADATA_FULL;
+  if (kept || HasShardRules(deleted) || !is_full) RETURN_IF_ERROR(removed);
   RETURN_IF_ERROR(client::EndBucketProtection(client_, deleted.name));
   const absl::Status status = BucketRecords(client_).RemoveIf(deleted.name, deleted.generation);
   const v1::Reason reason = ReasonOf(status);
@@ -374,7 +361,7 @@ absl::Status Buckets::TryChange(const std::string& name,
   return Contended();
 }
 
-absl::Status Buckets::CheckRulesSupported(const std::string& name) {
+absl::Status Buckets::CheckGroupsTakeRules(const std::string& name) {
   v1::SetBucketRulesRequest probe;
   probe.set_bucket(name);
   probe.set_revision(1);  // the lowest, so it changes nothing
@@ -385,13 +372,12 @@ absl::Status Buckets::ChangeRules(const std::string& name,
                                   const std::function<absl::Status(Bucket&)>& change) {
   for (int i = 0; i < kTriesMax; ++i) {
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
-    if (bucket.versioning.empty()) RETURN_IF_ERROR(CheckRulesSupported(name));
+    if (bucket.versioning.empty()) RETURN_IF_ERROR(CheckGroupsTakeRules(name));
     RETURN_IF_ERROR(change(bucket));
     RETURN_IF_ERROR(ApplyAutoEncryption(client_, bucket));
     if (bucket.versioning != kVersioningEnabled) {
       RETURN_IF_ERROR(CheckNoSnapshots(bucket, "versioning cannot be suspended"));
     }
-    if (HasHistoryRules(bucket)) RETURN_IF_ERROR(CheckHistorySupported());
     bucket.state = Bucket::State::kOpen;
     bucket.rules_pending = true;
     ASSIGN_OR_RETURN(const bool stored, Store(bucket));
@@ -479,9 +465,7 @@ absl::StatusOr<uint64_t> Buckets::Admit(const Bucket& seen, uint64_t begun_unix_
 absl::Status Buckets::InvalidateReads() {
   const absl::StatusOr<uint64_t> epoch = client::RaiseWriteEpoch(client_.metadata(), epoch_, {});
   if (epoch.ok()) LearnEpoch(*epoch);
-  // Masters below feature level 1 have no epochs. Buckets must still work during an upgrade.
-  return ReasonOf(epoch.status()) == v1::REASON_NOT_SUPPORTED_YET ? absl::OkStatus()
-                                                                  : epoch.status();
+  return epoch.status();
 }
 
 }  // namespace ballast::s3

@@ -87,7 +87,7 @@ class Buckets {
   // Finishes a ChangeRules that is in progress or was interrupted, and returns the current bucket.
   absl::StatusOr<Bucket> SettleRules(const std::string& name);
 
-  // Gives the shards the rules of the current record again. An endpoint of an earlier release changes
+  // Gives the shards the rules of the current record again. An endpoint of version 1.1 changes
   // the default encryption only in the record.
   absl::Status ResendRules(const std::string& name);
 
@@ -97,8 +97,6 @@ class Buckets {
   absl::StatusOr<uint64_t> Admit(const Bucket& seen, uint64_t begun_unix_ms, uint64_t epoch_min);
   // After this, no guarded write succeeds on the strength of a record that was read before.
   absl::Status InvalidateReads();
-  // As History::CheckSupported, but asks no master once it has succeeded.
-  absl::Status CheckHistorySupported();
   // What FindReadable has derived from records, by the view's name.
   client::RecentValues<std::shared_ptr<const View>>& recent_views() { return views_; }
 
@@ -110,8 +108,8 @@ class Buckets {
   absl::Status Scan(client::ListOptions range, bool with_plain, Filter wanted, Visitor visit);
   // Replaces bucket.generation, and updates it. False if the record has another one.
   absl::StatusOr<bool> Store(Bucket& bucket);
-  // Fails if some group cannot store rules yet, before a record promises them.
-  absl::Status CheckRulesSupported(const std::string& name);
+  // Fails if some group does not respond, before a record promises rules.
+  absl::Status CheckGroupsTakeRules(const std::string& name);
   // STALE_WRITE_EPOCH: read the record again.
   absl::Status SendRules(const Bucket& bucket);
   absl::Status CheckEmpty(const std::string& name);
@@ -125,7 +123,6 @@ class Buckets {
   client::RecentValues<Bucket> known_;
   client::RecentValues<bool> exists_;  // for HasRecord
   client::RecentValues<std::shared_ptr<const View>> views_;
-  std::atomic<bool> history_supported_ = false;
 };
 
 }  // namespace ballast::s3

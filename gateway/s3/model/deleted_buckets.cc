@@ -47,7 +47,7 @@ std::string EncodeWithUnknownFields(const Bucket& bucket, const std::string& sto
 absl::StatusOr<uint64_t> ReadLeadersClock(client::Client& client, client::Cancellation* cancel) {
   const auto responses = client::AskAllShards<v1::GetReplicationBacklogResponse>(
       client.metadata(), v1::GetReplicationBacklogRequest(), {cancel, {}});
-  RETURN_IF_ERROR(client::ExplainOldMaster(responses.status()));
+  RETURN_IF_ERROR(responses.status());
   uint64_t unix_ms = 0;
   for (const auto& response : *responses) unix_ms = std::max(unix_ms, response.unix_ms());
   return unix_ms;
@@ -134,9 +134,7 @@ absl::StatusOr<std::string> DeletedBuckets::EncodeRestored(const Bucket& restore
 }
 
 absl::StatusOr<bool> DeletedBuckets::Keep(const Bucket& deleted, const std::string& record_key) {
-  const absl::StatusOr<uint64_t> now_unix_ms = ReadLeadersClock(client_, cancel_);
-  if (ReasonOf(now_unix_ms.status()) == v1::REASON_NOT_SUPPORTED_YET) return false;
-  RETURN_IF_ERROR(now_unix_ms.status());
+  ASSIGN_OR_RETURN(const uint64_t now_unix_ms, ReadLeadersClock(client_, cancel_));
   for (int i = 0; i < kKeepTriesMax; ++i) {
     ASSIGN_OR_RETURN(Record record, Load(deleted.name));
     if (!record.buckets.empty() && record.buckets.front().bucket.generation == deleted.generation)
@@ -149,7 +147,7 @@ absl::StatusOr<bool> DeletedBuckets::Keep(const Bucket& deleted, const std::stri
     std::erase_if(record.buckets, [&](const DeletedBucket& earlier) {
       return earlier.bucket.created_unix_ms == deleted.created_unix_ms;
     });
-    record.buckets.insert(record.buckets.begin(), EndPeriod(deleted, *now_unix_ms));
+    record.buckets.insert(record.buckets.begin(), EndPeriod(deleted, now_unix_ms));
     record.buckets.front().stored = current->text;
     if (!FitRecord(record.buckets)) {
       LogWarning("s3.deleted_bucket_not_kept",

@@ -36,7 +36,7 @@ class DeletedBuckets {
       : client_(client), cancel_(cancel) {}
 
   // Records a bucket whose own record, at `record_key`, says that it is deleted. It can be repeated. Returns
-  // whether the bucket is kept, which it is not below feature level 9 or in a full store.
+  // whether the bucket is kept, which it is not in a full store.
   absl::StatusOr<bool> Keep(const Bucket& deleted, const std::string& record_key);
   // Begins the period of a bucket that is about to be created or restored, after all earlier ones of its name.
   absl::Status BeginPeriod(Bucket& fresh);
@@ -45,7 +45,7 @@ class DeletedBuckets {
   // Lets the window of a bucket that has been restored apply to its earlier entries again. It can be repeated.
   absl::Status AttachEntries(const DeletedBucket& restored);
 
-  // Those whose window has not ended or that still have entries, newest first. NOT_SUPPORTED_YET.
+  // Those whose window has not ended or that still have entries, newest first.
   absl::StatusOr<std::vector<DeletedBucket>> Find(const std::string& name, uint64_t now_unix_ms);
   absl::StatusOr<std::vector<std::string>> ListNames();
 

@@ -9,7 +9,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
-#include "common/types/history.h"
 #include "gateway/s3/model/unconfirmed_copy.h"
 
 namespace ballast::s3 {
@@ -38,8 +37,6 @@ absl::Status Destinations::Store(const Destination& destination) {
     record.fields["predecessors"] = absl::StrJoin(destination.predecessors, " ");
   if (destination.from_mc) record.fields["creator"] = "mc";
   if (!destination.proxy.empty()) {
-    constexpr uint32_t kProxyLevel = 13;  // older endpoints would bypass it
-    record.level = kProxyLevel;
     record.fields["proxy"] = destination.proxy;
     absl::StrAppend(&record.secrets, "\n", destination.proxy_credentials);
   }

@@ -6,13 +6,11 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "common/types/feature_level.h"
 
 // A bucket's default encryption. Pure.
 
 namespace ballast::s3 {
 
-inline constexpr FeatureLevel kKmsLevel = 13;
 inline constexpr char kSseS3Algorithm[] = "AES256";
 inline constexpr char kSseKmsAlgorithm[] = "aws:kms";
 
@@ -24,8 +22,6 @@ struct EncryptionSetting {
   // Of a stored document, which may be empty.
   static EncryptionSetting Load(absl::string_view document);
   std::string Document() const;
-  // Whether version 1.0 would misread it as plain SSE-S3.
-  bool needs_level() const { return uses_kms || blocks_customer_keys; }
 };
 
 // MalformedXML, InvalidArgument, NotImplemented.

@@ -19,7 +19,7 @@ namespace {
 constexpr absl::Duration kClockHistoryAgeMax = absl::Minutes(10);
 // A clock goes on after its last stored reading.
 constexpr absl::Duration kSpanOverrun = kCountedStopMax;
-// The year 10000. To older releases, the trusted reading is a span that contains no time.
+// The year 10000. Lines that begin then are not spans.
 constexpr absl::Time kTrustedFrom = absl::FromUnixSeconds(253'402'300'800);
 constexpr absl::Time kDateOffsetFrom = absl::FromUnixSeconds(253'402'300'801);
 constexpr absl::Time kOldCopyFrom = absl::FromUnixSeconds(253'402'300'802);  // of kOldCopyLine

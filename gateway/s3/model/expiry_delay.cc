@@ -16,19 +16,6 @@
 namespace ballast::s3 {
 namespace {
 
-absl::StatusOr<v1::GetGroupClockResponse> ReadGroupClock(client::Client& client, GroupId group,
-                                                         client::Cancellation* cancel) {
-  auto clock = client.metadata().Ask<v1::GetGroupClockResponse>(
-      client::Target(group), v1::GetGroupClockRequest(), {cancel, {}});
-  if (!absl::IsUnimplemented(clock.status())) return clock;
-  ASSIGN_OR_RETURN(const auto status,
-                   client.metadata().Ask<v1::GetGroupStatusResponse>(
-                       client::Target(group), v1::GetGroupStatusRequest(), {cancel, {}}));
-  v1::GetGroupClockResponse older;
-  older.set_unix_ms(status.unix_ms());
-  return older;
-}
-
 void AddGroupClock(const v1::GetGroupClockResponse& group, v1::admin::ClockState& state) {
   const uint64_t earliest_ms = state.unix_ms() == 0
                                    ? group.unix_ms()
@@ -36,7 +23,6 @@ void AddGroupClock(const v1::GetGroupClockResponse& group, v1::admin::ClockState
   state.set_unix_ms(std::max(state.unix_ms(), group.unix_ms()));
   state.set_spread_ms(state.unix_ms() - earliest_ms);
   state.set_synchronized(state.synchronized() && group.synchronized());
-  state.set_upgrading(state.upgrading() || !group.counts_downtime());
   v1::ExpiryDelays& delays = *state.mutable_delays();
   delays.set_retention_ms(std::max(delays.retention_ms(), group.delays().retention_ms()));
   delays.set_undo_ms(std::max(delays.undo_ms(), group.delays().undo_ms()));
@@ -92,7 +78,8 @@ absl::StatusOr<v1::admin::ClockState> ReadClockState(client::Client& client,
   v1::admin::ClockState state;
   state.set_synchronized(true);
   RETURN_IF_ERROR(client.metadata().ForEachGroup([&](GroupId group) {
-    const auto clock = ReadGroupClock(client, group, cancel);
+    const auto clock = client.metadata().Ask<v1::GetGroupClockResponse>(
+        client::Target(group), v1::GetGroupClockRequest(), {cancel, {}});
     if (clock.ok()) AddGroupClock(*clock, state);
     return clock.status();
   }));
@@ -110,12 +97,10 @@ absl::StatusOr<v1::admin::ClockState> ConfirmClock(client::Client& client, uint6
   RETURN_IF_ERROR(CheckClocksAgree(state.unix_ms(), caller_unix_ms));
   RETURN_IF_ERROR(CheckClocksAgree(earliest_ms, caller_unix_ms));
   // The masters come first, so that the sweep that follows finds the locks ended.
-  if (!state.upgrading()) {
-    v1::ConfirmGroupClockRequest request;
-    request.set_unix_ms(caller_unix_ms);
-    RETURN_IF_ERROR(
-        client.metadata().AskGroups<v1::ConfirmGroupClockResponse>(request, {cancel, {}}).status());
-  }
+  v1::ConfirmGroupClockRequest request;
+  request.set_unix_ms(caller_unix_ms);
+  RETURN_IF_ERROR(
+      client.metadata().AskGroups<v1::ConfirmGroupClockResponse>(request, {cancel, {}}).status());
   const ClockHistory history(absl::FromUnixMillis(static_cast<int64_t>(earliest_ms)),
                              /*trusted=*/true);
   const client::Records records(client);

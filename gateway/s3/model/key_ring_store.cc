@@ -5,12 +5,10 @@
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
 #include "client/master/cache_age.h"
-#include "client/records/storage.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
-#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_config.h"
 #include "gateway/s3/vault/keys.h"
@@ -292,7 +290,6 @@ absl::StatusOr<MasterKey> KeyRingStore::NewMasterKeyInVault() {
   if (names.empty()) {
     return absl::FailedPreconditionError("this needs an entry of kms_vault without decrypt_only");
   }
-  RETURN_IF_ERROR(client::CheckRecordLevel(client_, kKmsLevel, nullptr));
   const crypto::Key key = crypto::Key::Random();
   ASSIGN_OR_RETURN(const std::string wrapped, vault_->Wrap(names.front(), vault::kRingLabel, key));
   return MasterKey{MasterKey::Source::kVault, key, {names.front(), wrapped}};

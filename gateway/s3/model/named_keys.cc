@@ -13,7 +13,6 @@
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "gateway/s3/crypto/key_ring.h"
-#include "gateway/s3/model/encryption_setting.h"
 #include "gateway/s3/vault/keys.h"
 
 namespace ballast::s3 {
@@ -293,7 +292,6 @@ absl::StatusOr<NamedKeys::Opened> NamedKeys::Refresh(const std::string& name) {
 }
 
 absl::Status NamedKeys::Add(const std::string& name, const std::string& master) {
-  RETURN_IF_ERROR(client::CheckRecordLevel(client_, kKmsLevel, nullptr));
   RETURN_IF_ERROR(may_add_());
   ASSIGN_OR_RETURN(const std::vector<std::string> in_vault, VaultNames());
   const crypto::KeyService& service = absl::c_linear_search(in_vault, master) ? vault_ : files_;

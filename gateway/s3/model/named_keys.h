@@ -30,7 +30,7 @@ struct StoredKey;
 // nor write. An opened key stays in memory, but one from Vault is used only during its lease.
 // Concurrency: thread-safe.
 // Failure, besides the client's and the service's: NOT_FOUND for an unknown name; UNIMPLEMENTED if the
-// store has no named key at all; NOT_SUPPORTED_YET during an upgrade; DATA_LOSS.
+// store has no named key at all; DATA_LOSS.
 class NamedKeys {
  public:
   struct Named {

@@ -22,7 +22,6 @@ namespace {
 using nlohmann::json;
 using Selection = ReplicationTarget::Selection;
 
-constexpr FeatureLevel kRemotePrefixLevel = 13;
 constexpr char kRefilteredField[] = "refiltered_unix_ms";  // optional
 
 // The fields of each record, for both directions.
@@ -234,9 +233,8 @@ std::string EncodeStoreRules(const std::vector<StoreRule>& rules) {
   json stored;
   stored["rules"] = ToStored(rules);
   for (size_t i = 0; i < rules.size(); ++i) {
-    if (rules[i].remote_prefix.empty()) continue;
-    stored["rules"][i]["remote_prefix"] = rules[i].remote_prefix;
-    client::RequireLevel(stored, kRemotePrefixLevel);
+    if (!rules[i].remote_prefix.empty())
+      stored["rules"][i]["remote_prefix"] = rules[i].remote_prefix;
   }
   return client::RecordText(stored);
 }

@@ -23,7 +23,6 @@
 #include "common/types/unbucketed.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_lock.h"
-#include "gateway/s3/model/reached_level.h"
 
 namespace ballast::s3 {
 namespace {
@@ -60,8 +59,7 @@ absl::Status SetReplication(Replication replication, Bucket& bucket) {
 bool IsUnexplained(const absl::Status& status) {
   if (status.ok() || client::IsUnreadableRecord(status)) return false;
   const std::string code = ErrorOf(status).name;
-  return code != kNoSuchBucket.name && code != kInvalidBucketState.name &&
-         ReasonOf(status) != v1::REASON_NOT_SUPPORTED_YET;
+  return code != kNoSuchBucket.name && code != kInvalidBucketState.name;
 }
 
 absl::Status ApplyRulesToBucket(client::Client& client, Buckets& buckets,
@@ -217,13 +215,9 @@ absl::Status RecordBucketDeletions(client::Client& client, const Bucket& bucket)
   ASSIGN_OR_RETURN(const Replication replication, ParseReplication(bucket.replication));
   for (const ReplicationTarget& target : replication.targets) {
     if (!target.from_all || target.rules.empty()) continue;
-    absl::Status status = CheckReachedLevel(client, kRetainedLevel);
-    if (status.ok()) status = RecordBucketDeletion(client, target.destination, bucket);
+    const absl::Status status = RecordBucketDeletion(client, target.destination, bucket);
     const v1::Reason reason = ReasonOf(status);
-    if (reason == v1::REASON_NOT_SUPPORTED_YET || reason == v1::REASON_METADATA_FULL ||
-        reason == v1::REASON_NO_SPACE) {
-      break;
-    }
+    if (reason == v1::REASON_METADATA_FULL || reason == v1::REASON_NO_SPACE) break;
     RETURN_IF_ERROR(status);
   }
   return absl::OkStatus();

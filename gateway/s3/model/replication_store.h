@@ -50,8 +50,7 @@ absl::Status CheckDelivered(client::Client& client, const Bucket& bucket);
 inline constexpr char kBucketDeletionDirectory[] = "s3/bucket_deletions/";
 absl::Status RecordBucketDeletion(client::Client& client, const std::string& destination,
                                   const Bucket& bucket);
-// The same for each rule for all buckets that the bucket follows. It records nothing in a full store, or below
-// feature level 13.
+// The same for each rule for all buckets that the bucket follows. It records nothing in a full store.
 absl::Status RecordBucketDeletions(client::Client& client, const Bucket& bucket);
 
 }  // namespace ballast::s3

@@ -46,7 +46,6 @@ absl::Status SealedRecords::Store(const std::string& name, const SealedRecord& r
   const std::string& sealing_key = sealing.current;
   const std::string key = ObjectKey(name);
   nlohmann::json stored(record.fields);
-  if (record.level != 0) client::RequireLevel(stored, record.level);
   if (sealing_key.empty()) {
     stored["secrets"] = absl::Base64Escape(record.secrets);
   } else {

@@ -21,7 +21,6 @@ struct SealedRecord {
   std::string secrets = "";                   // not empty, unless it was read without them
   uint64_t generation = 0;                    // set when it is read
   std::string sealed_with = "";  // likewise, with the secrets; empty: they are in plain text
-  uint32_t level = 0;            // when it is stored: the feature level that readers need; 0: any
 };
 
 // Named records with secrets, one small JSON object each. If the cluster has a sealing key, the secrets are

@@ -172,8 +172,7 @@ client::MetadataPairs GrantEntries(const iam::BucketAccess& bucket, absl::string
   const bool is_public = iam::AllowsPublicRead(grants);
   const bool is_default =
       iam::SameGrants(grants, iam::DefaultGrants(owner, is_public && bucket.publishes_objects));
-  // Copies inherit the second entry, and earlier releases read only it. A private bucket needs it
-  // too, because the bucket may become public.
+  // Copies inherit the second entry. A private bucket needs it too, because the bucket may become public.
   return {{kObjectGrantsName, is_default ? kDefaultAccess : iam::EncodeGrants(grants)},
           {kAclName, is_public ? kPublicRead : kPrivate}};
 }

@@ -16,7 +16,7 @@
 
 namespace ballast::s3::config {
 
-// Masters of every release keep role client from reading below access_keys/.
+// The masters keep role client from reading below access_keys/.
 inline constexpr char kRecordKey[] = ".ballast/access_keys/.config/server";
 
 struct Stored {

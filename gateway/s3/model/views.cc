@@ -74,7 +74,6 @@ absl::StatusOr<Bucket> OpenView(Buckets& buckets, View view, Freshness freshness
   } else if (!IsViewOf(view, bucket)) {
     return ShowsNothing(view, "its bucket or snapshot has been removed");
   }
-  RETURN_IF_ERROR(buckets.CheckHistorySupported());
   return SeenThrough(std::move(view), std::move(bucket));
 }
 
@@ -191,7 +190,6 @@ absl::Status ScanReadable(Buckets& buckets, const client::ListOptions& range,
 
 absl::StatusOr<View> AddView(Buckets& buckets, const std::string& name, const ViewName& of) {
   RETURN_IF_ERROR(CheckBucketName(name));
-  RETURN_IF_ERROR(buckets.CheckHistorySupported());
   ASSIGN_OR_RETURN(const Bucket bucket, buckets.SettleRules(of.bucket));
   View view{.name = name, .of = of, .listed = true, .created_unix_ms = WallUnixMs()};
   RETURN_IF_ERROR(Bind(view, bucket));

@@ -7,12 +7,6 @@ namespace ballast::s3 {
 
 absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std::string& target,
                                const std::vector<const v1::Event*>& events,
-                               const client::CallControl& control) {
-  return AcknowledgeEvents(client, group, target, events, {}, "", control);
-}
-
-absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std::string& target,
-                               const std::vector<const v1::Event*>& events,
                                const std::vector<const v1::Event*>& failed, absl::string_view error,
                                const client::CallControl& control) {
   if (events.empty() && failed.empty()) return absl::OkStatus();

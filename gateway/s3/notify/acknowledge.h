@@ -16,11 +16,8 @@ inline client::CallControl EventCallControl(client::Cancellation* cancel) {
   return {cancel, client::RetryLimits{.total = absl::Seconds(2), .tries_max = 4}};
 }
 
-// Removes fetched events from the group's queues for `target`. Makes no call if there are none.
-absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std::string& target,
-                               const std::vector<const v1::Event*>& events,
-                               const client::CallControl& control);
-// Also moves the keys of the `failed` events to the lane of retries, which requires feature level 12.
+// Removes fetched events from the group's queues for `target`, and moves the keys of the `failed` ones to the lane of
+// retries. Makes no call if there are none.
 absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std::string& target,
                                const std::vector<const v1::Event*>& events,
                                const std::vector<const v1::Event*>& failed, absl::string_view error,

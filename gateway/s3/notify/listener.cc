@@ -61,9 +61,7 @@ class Watch {
       ASSIGN_OR_RETURN(const v1::FetchEventsResponse response, Ask(group, /*tries=*/4));
       if (!response.has_watch_position()) {
         return MakeError(kServiceUnavailable,
-                         positions_.contains(group)
-                             ? "events were missed: the leader changed, or the client is too slow"
-                             : "watching needs masters of version 1.0");
+                         "events were missed: the leader changed, or the client is too slow");
       }
       positions_[group] = response.watch_position();
       events.insert(events.end(), response.events().begin(), response.events().end());

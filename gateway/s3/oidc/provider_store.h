@@ -16,7 +16,7 @@
 
 namespace ballast::s3::oidc {
 
-// Masters of every release keep role client from reading below access_keys/, and readers of access keys skip a
+// The masters keep role client from reading below access_keys/, and readers of access keys skip a
 // name that starts with a dot.
 inline constexpr absl::string_view kProviderDirectory = "access_keys/.openid";
 

@@ -20,6 +20,7 @@ ballast_test(s3_rules_test LABEL integration TIMEOUT 1200
     setting_table_test.cc
     store_harness_test.cc
     system_records_test.cc
+    unsafe_copies_test.cc
   DEPS apply_provision disk_conversion store_harness test_support)
 # A process of its own, because the finding OVERLOADED is the whole process's.
 ballast_test(s3_admission_test LABEL integration SOURCES admission_test.cc DEPS store_harness)

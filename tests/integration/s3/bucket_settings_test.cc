@@ -13,7 +13,6 @@
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/standby/bucket_settings.h"
-#include "gateway/admin/standby/pages.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/interim_policy.h"
@@ -267,21 +266,8 @@ TEST_F(StandbySettingsTest, ReplicasWithoutSettingsAreClosedToTheSourcesUsers) {
   EXPECT_EQ(sent.Get("/late/key").status, 200);
 }
 
-TEST(SettingTableTest, NoNewerSettingHoldsUpTheOthersAtAnOlderStandby) {
-  api::ReceiveSettingsRequest page;
-  *page.add_buckets() = admin::standby::SettingsOf(Sample("bucket"));
-  EXPECT_TRUE(admin::standby::RemoveRefusedLimits(
-      absl::InvalidArgumentError("unknown field 'others'"), page));
-  EXPECT_FALSE(page.buckets(0).has_others());
-}
-
 TEST(SettingTableTest, StandbyRefusesASettingThatItDoesNotKnow) {
-  Bucket unlimited = Sample("bucket");
-  unlimited.requests_per_second = unlimited.bytes_per_second = 0;
-  unlimited.compression.clear();
-  api::BucketSettings settings = admin::standby::SettingsOf(unlimited);
-  EXPECT_FALSE(admin::ToJson(settings).contains("others"))
-      << "release 1.0 would refuse the request";
+  api::BucketSettings settings = admin::standby::SettingsOf(Sample("bucket"));
   settings.set_others(R"({"quota_bytes":7})");
   EXPECT_EQ(admin::standby::CheckSettings(settings), absl::OkStatus());
   Bucket bucket;

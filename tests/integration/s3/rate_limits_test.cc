@@ -10,7 +10,6 @@
 #include "client/records/storage.h"
 #include "common/env/clock.h"
 #include "common/metrics/samples.h"
-#include "gateway/admin/standby/pages.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/router.h"
 #include "tests/integration/s3/store_harness.h"
@@ -263,20 +262,6 @@ TEST_F(RateLimitsTest, AStandbyFollowsTheRemovalOfAUsersLimits) {
                   {{"source", "other"}, {"identities", {{"users", Json::array({user})}}}});
     EXPECT_EQ(LimitsOfUser("received"), limits);
   }
-}
-
-TEST(StandbyLimitsTest, AnOlderDestinationGetsEverythingElse) {
-  v1::admin::ReceiveSettingsRequest plain;
-  plain.mutable_identities()->add_users()->set_disabled(true);
-  plain.add_buckets()->set_quota_bytes(1);
-  v1::admin::ReceiveSettingsRequest page = plain;
-  page.mutable_identities()->mutable_users(0)->mutable_limits()->set_requests_per_second(1);
-  page.mutable_buckets(0)->set_others(R"({"bytes_per_second":0,"requests_per_second":1})");
-  const absl::Status refusal = absl::FailedPreconditionError("unknown field 'buckets.others'");
-  EXPECT_FALSE(admin::standby::RemoveRefusedLimits(absl::UnavailableError("timeout"), page));
-  EXPECT_TRUE(admin::standby::RemoveRefusedLimits(refusal, page));
-  EXPECT_EQ(page.DebugString(), plain.DebugString());
-  EXPECT_FALSE(admin::standby::RemoveRefusedLimits(refusal, page));
 }
 
 }  // namespace

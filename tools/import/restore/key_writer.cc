@@ -95,7 +95,7 @@ absl::StatusOr<std::string> WriteStep(const BucketPass& pass, const Step& step,
     ASSIGN_OR_RETURN(const auto reply, pass.job.endpoint.Call(object.With("DELETE")));
     return s3::importer::HeaderOf(reply.headers, s3::kVersionIdHeader);
   }
-  const replication::RemoteTraits ballast{.bucket_id = BucketIdOf("", ""), .takes_entries = true};
+  const replication::RemoteTraits ballast{.bucket_id = BucketIdOf("", "")};
   Upload upload = replication::PlanUpload(WithEffectiveAccess(pass.bucket, step), ballast);
   upload.object = object;
   upload.attributes.merge(identity);
