@@ -11,7 +11,8 @@ if(BALLAST_GRPC)
             trust_agent.cc unary_call.cc address_lookups.cc bulk_dialer.cc bulk_frame.cc bulk_listener.cc slow_server.cc
     DEPS common_env common_retry common_security common_types ballast_grpc gRPC::grpc++)
   target_link_libraries(common_rpc PRIVATE gRPC::grpc gRPC::grpc++_reflection)
-  target_compile_definitions(common_rpc PRIVATE BALLAST_GRPC_MINOR=${gRPC_VERSION_MINOR})
+  target_compile_definitions(common_rpc PRIVATE BALLAST_GRPC_MINOR=${gRPC_VERSION_MINOR}
+    BALLAST_VERSION="${PROJECT_VERSION}")
   if(gRPC_VERSION_MINOR GREATER_EQUAL 65)
     target_link_libraries(common_rpc PRIVATE absl::log_globals absl::log_internal_globals absl::log_sink_registry)
   endif()

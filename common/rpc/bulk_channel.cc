@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "common/rpc/bulk_limits.h"
+#include "common/rpc/channel_pool.h"
 #include "common/rpc/dialing.h"
 #include "common/rpc/grpc_process.h"
 #include "common/rpc/keepalive.h"
@@ -47,6 +48,7 @@ std::shared_ptr<grpc::Channel> MakeBulkChannel(const std::string& address,
                                                absl::Duration connect_timeout) {
   PrepareGrpcProcess();
   grpc::ChannelArguments args;
+  SetUserAgent(args);
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   for (const auto& [name, value] : kBothSides) {
     args.SetInt(name, value);

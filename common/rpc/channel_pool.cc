@@ -3,6 +3,7 @@
 
 #include <grpcpp/create_channel.h>
 
+#include "absl/strings/str_cat.h"
 #include "common/rpc/address_lookups.h"
 #include "common/rpc/deadline.h"
 #include "common/rpc/dialing.h"
@@ -10,6 +11,7 @@
 #include "common/rpc/grpc_process.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/keepalive.h"
+#include "common/types/feature_level.h"
 #include "common/types/limits.h"
 
 namespace ballast {
@@ -19,10 +21,16 @@ constexpr int kLookupIntervalMs = 1000;
 
 }  // namespace
 
+void SetUserAgent(grpc::ChannelArguments& args) {
+  args.SetUserAgentPrefix(
+      absl::StrCat("ballast/" BALLAST_VERSION " level/", kFeatureLevelSupported));
+}
+
 grpc::ChannelArguments ControlChannelArguments(absl::Duration silence_max) {
   PrepareGrpcProcess();
   CaptureGrpcLog();
   grpc::ChannelArguments args;
+  SetUserAgent(args);
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   args.SetMaxReceiveMessageSize(static_cast<int>(kMessageBytesMax));
   args.SetMaxSendMessageSize(static_cast<int>(kMessageBytesMax));

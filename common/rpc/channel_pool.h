@@ -67,6 +67,10 @@ inline constexpr absl::Duration kShortSilenceMax = absl::Seconds(3);
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address,
                                            absl::Duration silence_max = kSilenceMax);
 
+// Begins the user agent with "ballast/VERSION level/N", so that a later release can refuse this one.
+// Releases up to 1.1 and clients in other languages send no version.
+void SetUserAgent(grpc::ChannelArguments& args);
+
 // The arguments of MakeChannel, for a channel with other credentials. Prepares the process for gRPC.
 grpc::ChannelArguments ControlChannelArguments(absl::Duration silence_max = kSilenceMax);
 

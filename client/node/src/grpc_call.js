@@ -4,6 +4,7 @@
 // makes its downloads slower than S3's. Here a message is a list of buffers, so content is never copied.
 
 const http2 = require("node:http2");
+const { version } = require("../../../package.json");
 const { errorDetailOf } = require("./protos");
 const { Failure } = require("./retry");
 
@@ -145,7 +146,7 @@ async function* grpcCall(peer, method, requests, { signal, headers, stallMs }) {
     ":path": method,
     "content-type": "application/grpc",
     te: "trailers",
-    "user-agent": "ballast-store",
+    "user-agent": `ballast-store/${version}`,
     ...headers,
   });
   const body = new Deframer();

@@ -50,6 +50,18 @@ TEST_F(ProcessSecurityTest, HandlersLearnWhoCalls) {
   EXPECT_EQ(CallerOf(grpc::CallbackServerContext()).role, Role::kAdministrator);
 }
 
+TEST_F(ProcessSecurityTest, CallsNameTheirVersionAndThoseWithoutOneAreServed) {
+  const auto names_version = ::testing::MatchesRegex("ballast/[0-9.]+ level/[0-9]+ grpc-.*");
+  ASSERT_TRUE(CallOnce(MakeChannel(address()), kRead).ok());
+  EXPECT_THAT(service_->last_agent(), names_version);
+  BulkChannelPool bulk(1, kPatience);
+  ASSERT_TRUE(CallOnce(bulk.Take(address()).channel(), kRead).ok());
+  EXPECT_THAT(service_->last_agent(), names_version);
+  ASSERT_TRUE(
+      CallOnce(grpc::CreateChannel(address(), grpc::InsecureChannelCredentials()), kRead).ok());
+  EXPECT_THAT(service_->last_agent(), ::testing::StartsWith("grpc-"));
+}
+
 TEST_F(ProcessSecurityTest, AMethodOfAnotherProgramIsUnimplemented) {
   EXPECT_TRUE(absl::IsUnimplemented(CallOnce(PlainChannel(address()), "/ballast.v1.Master/Batch")));
   const auto empty = GrpcServer::Start("127.0.0.1:0", {}).value();

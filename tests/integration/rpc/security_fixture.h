@@ -65,6 +65,9 @@ class EchoService final : public grpc::Service {
                 absl::MutexLock lock(&mu_);
                 ++calls_;
                 last_caller_ = CallerOf(*context);
+                const auto agent = context->client_metadata().find("user-agent");
+                if (agent != context->client_metadata().end())
+                  last_agent_.assign(agent->second.data(), agent->second.size());
                 return new Echo;
               }));
     }
@@ -77,6 +80,10 @@ class EchoService final : public grpc::Service {
   Caller last_caller() const {
     absl::MutexLock lock(&mu_);
     return last_caller_;
+  }
+  std::string last_agent() const {
+    absl::MutexLock lock(&mu_);
+    return last_agent_;
   }
 
  private:
@@ -98,6 +105,7 @@ class EchoService final : public grpc::Service {
   mutable absl::Mutex mu_;
   int calls_ = 0;
   Caller last_caller_;
+  std::string last_agent_;
 };
 
 // A stream whose operations block.

@@ -12,6 +12,7 @@ import grpc
 
 from ._access_key import AccessKey, Headers
 from ._failover import Addresses, Effect, Failover
+from ._generated import VERSION
 from ._schema import types_of
 from .errors import BallastError, invalid_argument, not_executed
 from .tls import channel_factory
@@ -25,6 +26,7 @@ _ATTEMPT_SECONDS = 15.0  # then another machine is tried, as this one may be cut
 _DISCOVERY_INTERVAL_SECONDS = 60.0
 _DISCOVERY_RETRY_SECONDS = 5.0
 _CHANNEL_OPTIONS = (
+    ("grpc.primary_user_agent", f"ballast-store/{VERSION}"),
     ("grpc.enable_http_proxy", 0),
     ("grpc.enable_retries", 0),
     ("grpc.use_local_subchannel_pool", 1),
