@@ -27,7 +27,7 @@ namespace {
 // shown, not waited for.
 absl::Duration StatusWait() { return AdaptedTimeout(absl::Seconds(2)); }
 
-// Older releases know no nodes, and the role client may not list them: a status does without.
+// The role client may not list the nodes: a status does without.
 void AskNodesAndSecurity(ShardctlClient& controller, ClusterStatus& status) {
   if (const auto facts = controller.GetCluster(StatusWait()); facts.ok()) {
     status.accepts_anyone = facts->accepts_anyone();
@@ -201,11 +201,9 @@ absl::Status Client::UpdateMetadata(const std::string& key, const MetadataUpdate
                                             update.remove_prefixes.end());
   AddMetadata(update.metadata, request);
   request.set_touch(update.touch);
-  const auto response = state_->metadata.Mutate<v1::UpdateMetadataResponse>(
-      std::move(request), CallControl{update.cancel, {}});
-  return absl::IsUnimplemented(response.status())
-             ? MakeError(v1::REASON_NOT_SUPPORTED_YET, "the master runs an older release")
-             : response.status();
+  return state_->metadata
+      .Mutate<v1::UpdateMetadataResponse>(std::move(request), CallControl{update.cancel, {}})
+      .status();
 }
 
 absl::Status Client::SetReplication(const std::string& key, uint32_t wanted_replicas,

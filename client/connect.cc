@@ -44,8 +44,6 @@ class ChunkIoTransport final : public ChunkTransport {
   ChunkIoTransport(const std::string& cluster_id, const ClientOptions& options)
       : writes_({.cluster_id = cluster_id,
                  .connect_timeout = options.stall_timeout,
-                 .write_own_chunks = options.write_own_chunks,
-                 .write_own_chunk = options.write_own_chunk,
                  .own_servers = options.own_servers,
                  .bulk_transport = options.bulk_transport}),
         reads_({.cluster_id = cluster_id,
@@ -53,7 +51,6 @@ class ChunkIoTransport final : public ChunkTransport {
                 .connect_timeout = std::min(kReadConnectTimeout, options.stall_timeout),
                 .message_bytes =
                     options.widen_pieces ? kBulkPayloadBytesMax : ChunkIoOptions().message_bytes,
-                .find_open_chunk = options.find_open_chunk,
                 .own_servers = options.own_servers,
                 .bulk_transport = options.bulk_transport}) {}
 

@@ -158,7 +158,7 @@ uint64_t ReclaimableBytes(const v1::ServerStatus& server) {
 
 uint64_t AvailableBytes(const v1::ServerStatus& server) {
   const uint64_t capacity = server.capacity_bytes();
-  // Older servers do not report how much of their free space they would use.
+  // A server behind the JSON gateway does not report how much of its free space it would use.
   const uint64_t free = server.has_available_bytes()
                             ? server.available_bytes()
                             : capacity - std::min(capacity, server.used_bytes());
@@ -168,7 +168,7 @@ uint64_t AvailableBytes(const v1::ServerStatus& server) {
 bool IsDiskFull(const v1::ServerStatus& server) {
   constexpr uint64_t kSmallBytes = uint64_t{8} << 20;
   uint64_t least = std::min<uint64_t>(kChunkBytesMax, server.capacity_bytes() / 10);
-  // An older server's figure includes the space that it leaves free.
+  // Without available_bytes, the figure includes the space that the server leaves free.
   if (server.has_available_bytes())
     least = std::min(least, std::max(server.capacity_bytes() / 64, kSmallBytes));
   return AvailableBytes(server) < least;

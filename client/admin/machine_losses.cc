@@ -58,13 +58,12 @@ struct VoterPlaces {
   }
 };
 
-// The fewest zones that hold all copies of some chunk. None if a leader does not count zones.
+// The fewest zones that hold all copies of some chunk. None if a leader has not counted.
 std::optional<size_t> CountObjects(const GroupCopies& copies, MachineLosses& result) {
   size_t fatal = kNeverFatal;
   for (const auto& [group, counts] : copies) {
     if (!counts.ok()) return std::nullopt;
     const auto& by_zones = counts->objects_by_zones();
-    if (by_zones.empty() && !counts->objects_by_copies().empty()) return std::nullopt;
     for (int zones = 0; zones < by_zones.size(); ++zones) {
       if (by_zones[zones] > 0) fatal = std::min(fatal, static_cast<size_t>(zones));
     }

@@ -30,7 +30,7 @@ std::vector<ControllerStatus> AskControllers(MasterApi& api, const std::vector<s
 
 // Asks each group who its members are, sets their roles, and adds and asks those that are missing.
 // One that timed out although its group hears it is asked again, for longer.
-// Where a group does not say, as with older releases, all remain voters.
+// Where a group does not say, all remain voters.
 void AskRoles(MasterApi& api, std::vector<MemberStatus>& members, Cancellation* cancel);
 void AskRoles(MasterApi& api, std::vector<ControllerStatus>& controllers, Cancellation* cancel);
 

@@ -180,19 +180,7 @@ absl::Status EndBucketProtection(Client& client, const std::string& bucket) {
 }
 
 absl::Status UpdateProtection(Client& client, const v1::UpdateSettingsRequest& request) {
-  const auto response = client.controller().UpdateSettings(request);
-  if (request.set_protection().mode() == v1::ERASURE_MODE_COMPACT &&
-      absl::StrContains(response.status().message(), "mode is unknown")) {  // as 0.3 says it
-    return MakeError(v1::REASON_NOT_SUPPORTED_YET,
-                     "the shard controller runs a release without the setting 'compact', and "
-                     "nothing was changed; finish the upgrade first");
-  }
-  RETURN_IF_ERROR(response.status());
-  if (request.has_set_protection() && response->settings().protections().empty()) {
-    return MakeError(v1::REASON_NOT_SUPPORTED_YET,
-                     "the shard controller runs a release without erasure coding; upgrade it");
-  }
-  return absl::OkStatus();
+  return client.controller().UpdateSettings(request).status();
 }
 
 absl::StatusOr<ProtectionStatus> GetProtection(Client& client, Cancellation* cancel) {
@@ -207,8 +195,7 @@ absl::StatusOr<ProtectionStatus> GetProtection(Client& client, Cancellation* can
     RealPacer().Wait(kStateRetryPause, cancel);
   }
   status.state.set_converting(true);
-  status.state.set_waiting_for(
-      "a master has not applied the settings; it may run an older release");
+  status.state.set_waiting_for("a master has not applied the settings");
   return status;
 }
 

@@ -41,7 +41,6 @@ std::optional<v1::UpdateSettingsRequest> PlanForNewDisks(const v1::Registry& bef
 // objects may still be restored.
 absl::Status EndBucketProtection(Client& client, const std::string& bucket);
 
-// As UpdateSettings, but NOT_SUPPORTED_YET if the controller has ignored the protection.
 absl::Status UpdateProtection(Client& client, const v1::UpdateSettingsRequest& request);
 
 struct ProtectionStatus {

@@ -198,7 +198,7 @@ class Assessment {
   // the same thing.
   void AddDirectory(uint64_t device, const std::string& name, absl::string_view role = "data") {
     if (device == 0) {
-      Unknown(absl::StrCat(name, " does not report its device (older releases do not)"));
+      Unknown(absl::StrCat(name, " does not report its device"));
     } else if (!absl::c_linear_search(by_device_[device], name)) {
       by_device_[device].push_back(name);
       if (!roles_.emplace(device, std::string(role)).second) shared_devices_.insert(device);
@@ -258,8 +258,6 @@ class Assessment {
                         absl::StrCat("group ", group,
                                      " has no leader, so its objects cannot be read or written"),
                         {"start or reconnect a majority of its machines"}));
-      } else if (absl::IsUnimplemented(it->second.status())) {
-        Unknown(absl::StrCat("the leader of group ", group, " runs an older release"));
       } else if (absl::IsDataLoss(it->second.status())) {
         Summarize(MakeFinding(Finding::CODE_METADATA_DAMAGED, Finding::SEVERITY_CRITICAL,
                               {Finding::Subject::KIND_GROUP, absl::StrCat("group ", group)},

@@ -47,11 +47,7 @@ std::optional<v1::Finding> AssessSavings(const ClusterStatus& status,
   const bool is_ballastd = absl::c_any_of(status.members, [](const MemberStatus& member) {
     return member.status.ok() && member.status->has_node_storage();
   });
-  const bool accepted = absl::c_any_of(status.controllers, [](const ControllerStatus& controller) {
-    return controller.status.ok() && controller.status->feature_level() >= kCompactModeLevel;
-  });
-  if (!is_ballastd || !accepted || groups.empty() || !status.servers.ok() ||
-      !settings.protections().empty()) {
+  if (!is_ballastd || groups.empty() || !status.servers.ok() || !settings.protections().empty()) {
     return std::nullopt;
   }
   const ErasureProfile compact = CompactProfileOf(status, disks);

@@ -31,7 +31,7 @@ std::optional<SealingKeys::Opened> OpenWithAny(SealingKeys::Keys keys, absl::str
 absl::StatusOr<SealingKeys::Keys> SealingKeys::Fetch() {
   const auto response = client_.controller().Call<v1::GetSealingKeyResponse>(
       v1::GetSealingKeyRequest(), kSealingKeyWait);
-  if (absl::IsNotFound(response.status()) || absl::IsUnimplemented(response.status())) {
+  if (absl::IsNotFound(response.status())) {
     if (client_.cluster().security_mode() < v1::SECURITY_MODE_ENFORCED) return Known();
     return absl::UnavailableError("the controller has not obtained the sealing key yet");
   }

@@ -72,10 +72,6 @@ class SaveAttempt {
     absl::Status status =
         api_.Run(address, {std::min(kCallTimeout, options_.timeout), options_.cancel},
                  MakeCall<Request>(request, &response));
-    if (absl::IsUnimplemented(status)) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("the server at ", address, " does not support backups; upgrade it first"));
-    }
     if (status.ok() || absl::IsUnavailable(status)) return status;
     const bool transient =
         absl::IsNotFound(status) || client::OutcomeOf(status) != client::TryOutcome::kFinal;
@@ -98,10 +94,7 @@ class SaveAttempt {
 
   absl::Status NameSealingKeys(format::Header& header) {
     v1::GetRotationResponse keys;
-    const absl::Status status =
-        CallLeader(options_.controllers, v1::GetRotationRequest(), keys).status();
-    if (absl::IsFailedPrecondition(status)) return absl::OkStatus();  // an older release
-    RETURN_IF_ERROR(status);
+    RETURN_IF_ERROR(CallLeader(options_.controllers, v1::GetRotationRequest(), keys).status());
     for (const std::string& id : keys.sealing_key_ids()) {
       if (!absl::c_linear_search(header.sealing_key_ids(), id)) header.add_sealing_key_ids(id);
     }

@@ -35,9 +35,6 @@ struct ChunkIoOptions {
   // Connections kept open for the next stream, over all servers.
   size_t idle_connections_max = 32;
   // As in ClientOptions.
-  FindOpenChunk find_open_chunk = nullptr;
-  WriteOwnChunks write_own_chunks = nullptr;
-  WriteOwnChunk write_own_chunk = nullptr;
   const OwnChunkServers* own_servers = nullptr;
   bool bulk_transport = false;
 };

@@ -12,8 +12,6 @@ namespace {
 
 // By then the masters have missed the machine's heartbeats.
 constexpr absl::Duration kSilentMachineMemory = absl::Seconds(10);
-// For a server that failed without a wait, so that trying it again is cheap.
-constexpr absl::Duration kNeededServerRetry = absl::Seconds(1);
 
 }  // namespace
 
@@ -77,25 +75,6 @@ std::vector<std::string> ServerHealth::ToAvoid(SteadyTime now) const {
     }
   }
   return ids;
-}
-
-void ServerHealth::ForgetFailuresThatWeaken(const std::vector<v1::ReplicaLocation>& chain,
-                                            size_t wanted, SteadyTime now) {
-  const auto is_on_other_host = [&](const std::string& address) {
-    return !address.empty() && !OnSameHost(address, chain.front().address());
-  };
-  const bool is_short = chain.size() < wanted;
-  if (!is_short && std::any_of(chain.begin(), chain.end(), [&](const v1::ReplicaLocation& server) {
-        return is_on_other_host(server.address());
-      })) {
-    return;
-  }
-  absl::MutexLock lock(&mu_);
-  std::erase_if(failed_, [&](const auto& entry) {
-    const Failure& failure = entry.second;
-    return (is_short || is_on_other_host(failure.address)) &&
-           now - failure.when > kNeededServerRetry && !IsStillSilent(failure, now);
-  });
 }
 
 }  // namespace ballast::client

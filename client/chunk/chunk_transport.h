@@ -51,19 +51,6 @@ class ServerHealth {
   // For avoid_server_ids: AllFailedLately, and the machines of the servers that fell silent.
   std::vector<std::string> ToAvoid(SteadyTime now) const;
 
-  // If `chain` has fewer than `wanted` servers, or only one host, forgets the failures that may be the cause,
-  // except for the latest: a server that works again must not be left out at the cost of redundancy.
-  void ForgetFailuresThatWeaken(const std::vector<v1::ReplicaLocation>& chain, size_t wanted,
-                                SteadyTime now);
-
-  // The names of 0.3.
-  void Unreachable(const v1::ReplicaLocation& server, SteadyTime now) { Failed(server, now); }
-  void OnStoredOnOneHost(const std::string& address, SteadyTime now) {
-    std::vector<v1::ReplicaLocation> chain(1);
-    chain.front().set_address(address);
-    ForgetFailuresThatWeaken(chain, 1, now);
-  }
-
   VerifiedDecodes& decodes() { return decodes_; }
   FrameIndexes& frame_indexes() { return frame_indexes_; }
 

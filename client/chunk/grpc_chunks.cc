@@ -171,8 +171,7 @@ absl::StatusOr<ChunkWriteResult> GrpcChunks::Copy(const ChunkWriteRequest& reque
       calls[i].call->Read(&reply);
     }
     const absl::Status status = calls[i].call->Finish();
-    if (ReasonOf(status) == v1::REASON_COPY_FAILED || absl::IsUnimplemented(status) ||
-        absl::IsDeadlineExceeded(status)) {
+    if (ReasonOf(status) == v1::REASON_COPY_FAILED || absl::IsDeadlineExceeded(status)) {
       return MakeError(v1::REASON_COPY_FAILED, status.message());
     }
     if (!status.ok()) {

@@ -65,39 +65,7 @@ void ReadAhead(const OwnChunkServers& servers, const ChunkReadRequest& request) 
   }
 }
 
-class CallbackServers final : public OwnChunkServers {
- public:
-  explicit CallbackServers(ChunkIoOptions options) : options_(std::move(options)) {}
-
-  bool MayHost(const std::string& /*server_id*/) const override {
-    return options_.write_own_chunk != nullptr;
-  }
-  std::optional<LocalChunk> FindOpen(const std::string& server_id,
-                                     ChunkHandle handle) const override {
-    return options_.find_open_chunk ? options_.find_open_chunk(server_id, handle) : std::nullopt;
-  }
-  bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
-                const WriteDone& done) const override {
-    return options_.write_own_chunks && options_.write_own_chunks(request, response, done);
-  }
-  bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
-                     const WriteDone& done) const override {
-    return options_.write_own_chunk && options_.write_own_chunk(server_id, chunk, done);
-  }
-
- private:
-  const ChunkIoOptions options_;
-};
-
 }  // namespace
-
-std::shared_ptr<const OwnChunkServers> OwnServersOf(const ChunkIoOptions& options) {
-  if (options.own_servers != nullptr) return {options.own_servers, [](const OwnChunkServers*) {}};
-  if (options.find_open_chunk || options.write_own_chunks || options.write_own_chunk) {
-    return std::make_shared<CallbackServers>(options);
-  }
-  return nullptr;
-}
 
 // The server gets the whole chunk with the last part.
 class InProcessTransport::Upload final : public ChunkUpload {

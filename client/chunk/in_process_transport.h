@@ -11,9 +11,6 @@
 
 namespace ballast::client {
 
-// `own_servers` of the options, or else their callbacks in that form; null without either.
-std::shared_ptr<const OwnChunkServers> OwnServersOf(const ChunkIoOptions& options);
-
 // Chunks of servers in this process, read from the page cache, into which the server first loads what is
 // missing, and written by a function call without a copy. A write needs `data` and a single server, and gives
 // a disk that hangs a minute, unless the request has leave_if_silent. Thread-safe.
@@ -23,11 +20,9 @@ class InProcessTransport final : public ChunkRoute {
       std::function<absl::StatusOr<std::unique_ptr<ChunkUpload>>(const ChunkWriteRequest&)>;
 
   // `servers` may be null. `otherwise` gets the writes that a server does not accept this way.
-  InProcessTransport(std::shared_ptr<const OwnChunkServers> servers,
-                     std::shared_ptr<BufferPool> buffers, OpenUpload otherwise)
-      : servers_(std::move(servers)),
-        buffers_(std::move(buffers)),
-        otherwise_(std::move(otherwise)) {}
+  InProcessTransport(const OwnChunkServers* servers, std::shared_ptr<BufferPool> buffers,
+                     OpenUpload otherwise)
+      : servers_(servers), buffers_(std::move(buffers)), otherwise_(std::move(otherwise)) {}
 
   bool has_servers() const { return servers_ != nullptr; }
 
@@ -38,7 +33,7 @@ class InProcessTransport final : public ChunkRoute {
  private:
   class Upload;
 
-  const std::shared_ptr<const OwnChunkServers> servers_;
+  const OwnChunkServers* const servers_;
   const std::shared_ptr<BufferPool> buffers_;
   const OpenUpload otherwise_;
 };

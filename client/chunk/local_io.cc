@@ -173,16 +173,6 @@ absl::StatusOr<ChunkRoute::ReadEnd> LocalIo::ContinueRead(const ChunkReadRequest
   return ReadLentChunk(*chunk, request, *buffers_, receiver, sink);
 }
 
-absl::StatusOr<bool> LocalIo::Read(const ChunkReadRequest& request, RangeReceiver& receiver,
-                                   ChunkSink sink) {
-  std::optional<LocalChunk> chunk;
-  if (find_open_chunk_) chunk = find_open_chunk_(request.replica.server_id(), request.handle);
-  if (!chunk.has_value()) chunk = Open(request);
-  if (!chunk.has_value()) return false;
-  ASSIGN_OR_RETURN(const ReadEnd end, ReadLentChunk(*chunk, request, *buffers_, receiver, sink));
-  return end == ReadEnd::kComplete;
-}
-
 // --- writing --------------------------------------------------------------------------------------
 
 // One half of the shared buffer is filled while the servers store the other.

@@ -53,20 +53,13 @@ class SharedBuffer {
 class LocalIo : public ChunkRoute {
  public:
   LocalIo(const ChunkIoOptions& options, std::shared_ptr<BufferPool> buffers)
-      : cluster_id_(options.cluster_id),
-        find_open_chunk_(options.find_open_chunk),
-        buffers_(std::move(buffers)) {}
+      : cluster_id_(options.cluster_id), buffers_(std::move(buffers)) {}
 
   absl::StatusOr<ReadEnd> ContinueRead(const ChunkReadRequest& request, RangeReceiver& receiver,
                                        ChunkSink sink) override;
   // To all servers side by side; null unless all are on this machine.
   absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(const ChunkWriteRequest& request) override;
   bool IsLocal(const v1::ReplicaLocation& server) override { return IsLocal(server.address()); }
-
-  // Gives `receiver` what it can of the range, from its beginning; true: that was all. The status is the
-  // sink's.
-  absl::StatusOr<bool> Read(const ChunkReadRequest& request, RangeReceiver& receiver,
-                            ChunkSink sink);
 
   // As ChunkIo::WriteChunk, to all servers side by side; each has made the chunk durable by itself. Nothing: not all
   // of them are on this machine, and `source` was not asked.
@@ -86,7 +79,6 @@ class LocalIo : public ChunkRoute {
   std::unique_ptr<SharedBuffer> TakeSharedBuffer();  // or null
 
   const std::string cluster_id_;
-  const FindOpenChunk find_open_chunk_;  // only for Read
   const std::shared_ptr<BufferPool> buffers_;
   absl::Mutex mu_;
   std::map<std::string, std::vector<Socket>> idle_ ABSL_GUARDED_BY(mu_);

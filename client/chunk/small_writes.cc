@@ -9,7 +9,6 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
-#include "client/chunk/in_process_transport.h"
 #include "client/outcome.h"
 #include "common/env/clock.h"
 #include "common/env/semaphore.h"
@@ -23,7 +22,7 @@ namespace ballast::client {
 namespace {
 
 constexpr char kSmallChunksMethod[] = "/ballast.v1.ChunkData/WriteSmallChunks";
-constexpr absl::Duration kUnsupportedMemory = absl::Minutes(1);  // it may be upgraded
+constexpr absl::Duration kUnsupportedMemory = absl::Minutes(1);  // it may restart and pack chunks
 
 }  // namespace
 
@@ -52,7 +51,7 @@ struct SmallWrites::Call {
 };
 
 SmallWrites::SmallWrites(const ChunkIoOptions& options, BulkChannelPool& channels)
-    : options_(options), own_servers_(OwnServersOf(options)), channels_(channels) {}
+    : options_(options), channels_(channels) {}
 
 SmallWrites::~SmallWrites() {
   {
@@ -163,8 +162,8 @@ void SmallWrites::Start(std::unique_ptr<Call> call) {
   const auto done = [this, started](const absl::Status& status) {
     Finish(std::unique_ptr<Call>(started), status);
   };
-  if (own_servers_ == nullptr ||
-      !own_servers_->WriteOwn(started->request, started->response, done)) {
+  if (options_.own_servers == nullptr ||
+      !options_.own_servers->WriteOwn(started->request, started->response, done)) {
     Send(std::unique_ptr<Call>(started), /*new_connection=*/false);
   }
 }

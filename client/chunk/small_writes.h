@@ -70,7 +70,6 @@ class SmallWrites {
   void Receive();
 
   const ChunkIoOptions& options_;
-  const std::shared_ptr<const OwnChunkServers> own_servers_;  // or null
   BulkChannelPool& channels_;
   absl::Mutex mu_;
   std::map<LaneKey, Lane> lanes_ ABSL_GUARDED_BY(mu_);

@@ -70,7 +70,7 @@ TransportSelector::TransportSelector(ChunkIoOptions options)
     : options_(std::move(options)),
       channels_(options_.idle_connections_max, options_.connect_timeout),
       buffers_(BufferPool::Make(options_.message_bytes, ProcessBulkLimits().idle_buffers_max)),
-      in_process_(OwnServersOf(options_), buffers_,
+      in_process_(options_.own_servers, buffers_,
                   [this](const ChunkWriteRequest& request) { return OpenOutsideProcess(request); }),
       same_host_(options_, buffers_),
       network_(options_, channels_, buffers_),

@@ -47,12 +47,7 @@ absl::StatusOr<Response> AskForVersion(MetadataClient& metadata, Request& reques
                                        const CallControl& control) {
   if (as_of.has_value()) *request.mutable_as_of() = *as_of;
   if (version_id.has_value()) request.set_version_id(*version_id);
-  absl::StatusOr<Response> response = metadata.Ask<Response>(request, control);
-  // A master without versions ignores the id.
-  if (response.ok() && version_id.has_value() && response->object().version_id() != *version_id) {
-    return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such version");
-  }
-  return response;
+  return metadata.Ask<Response>(request, control);
 }
 
 }  // namespace

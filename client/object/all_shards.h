@@ -21,12 +21,6 @@
 
 namespace ballast::client {
 
-inline absl::Status ExplainOldMaster(const absl::Status& status) {
-  return absl::IsUnimplemented(status)
-             ? MakeError(v1::REASON_NOT_SUPPORTED_YET, "a master runs an older release")
-             : status;
-}
-
 inline absl::Status Migrating() {
   return NotReadyError("a shard is migrating", absl::Milliseconds(10));
 }
@@ -83,9 +77,8 @@ absl::StatusOr<std::vector<Sum>> SumByBucket(MetadataClient& metadata,
     const size_t count = std::min(kUsageBucketsMax, buckets.size() - first);
     Request request;
     for (size_t i = 0; i < count; ++i) request.add_buckets(buckets[first + i]);
-    auto responses = AskAllShards<Response>(metadata, request, control);
-    RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
-    for (Response& response : *responses) {
+    ASSIGN_OR_RETURN(auto responses, AskAllShards<Response>(metadata, request, control));
+    for (Response& response : responses) {
       if (static_cast<size_t>(parts(response).size()) != count) {
         return absl::InternalError("a master reported on other buckets");
       }

@@ -152,7 +152,6 @@ absl::Status DraftWriter::Begin() {
   unbound_ = began_with_spare_ = response.spare();
   required_replicas_ = std::max(response.required_replicas(), 1u);
   wanted_replicas_ = response.wanted_replicas();
-  master_checks_safety_ = response.checks_safety();
   compress_ = response.compress() && put_.may_compress;
   renew_every_ = absl::Milliseconds(std::max(response.expiry_ms(), 3u)) / 3;
   if (checks_space && !(may_shrink && compress_) && !response.chunks().empty()) {
@@ -327,12 +326,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
       std::vector<v1::ReplicaLocation> chain = StripeServers(job, *placement);
       if (chain.empty()) {
         placement->clear_stripe();
-        if (master_checks_safety_) {
-          chain.assign(placement->servers().begin(), placement->servers().end());
-        } else {
-          chain = ChainOf(*placement, avoid, failed_here);
-          if (MayUseMoreServers(chain, avoid, failed_here)) continue;
-        }
+        chain.assign(placement->servers().begin(), placement->servers().end());
       }
       const auto roomy = std::count_if(
           chain.begin(), chain.end(),

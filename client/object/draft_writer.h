@@ -155,16 +155,6 @@ class DraftWriter {
   absl::StatusOr<std::vector<v1::ChunkPlacement>> Allocate(uint32_t count, uint64_t length_bytes,
                                                            const std::vector<std::string>& avoid,
                                                            const std::string& culprit = "");
-  // The next two are for masters up to 1.0, which leave the safety of a write to the client.
-  // The chain of a placement: without servers to avoid, if enough others are left; else without
-  // those that failed this very chunk; else all of it.
-  std::vector<v1::ReplicaLocation> ChainOf(const v1::ChunkPlacement& placement,
-                                           const std::vector<std::string>& avoid,
-                                           const std::vector<std::string>& failed_here) const;
-  // Whether a server that `chain` was chosen without is to be tried again.
-  bool MayUseMoreServers(const std::vector<v1::ReplicaLocation>& chain,
-                         const std::vector<std::string>& avoid,
-                         const std::vector<std::string>& failed_here);
   // Remembers the failure of a write to `chain`; returns the id of the server that caused it.
   std::string Blame(const std::vector<v1::ReplicaLocation>& chain, const absl::Status& status);
 
@@ -190,7 +180,6 @@ class DraftWriter {
   uint64_t draft_id_ = 0;
   uint32_t required_replicas_ = 1;
   uint32_t wanted_replicas_ = 0;
-  bool master_checks_safety_ = false;
   bool compress_ = false;
   bool began_with_spare_ = false;
   std::atomic<bool> unbound_{false};  // it is a spare, and no seal has succeeded

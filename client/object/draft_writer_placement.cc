@@ -69,7 +69,7 @@ absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
   request.set_with_stripes(count > 0);
   for (const std::string& id : avoid) {
     request.add_avoid_server_ids(id);
-    if (master_checks_safety_ && id != culprit && id != MachineOfServer(culprit)) {
+    if (id != culprit && id != MachineOfServer(culprit)) {
       request.add_remembered_server_ids(id);
     }
   }
@@ -77,32 +77,6 @@ absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
                    metadata_.Mutate<v1::AllocateChunksResponse>(std::move(request), Control()));
   TouchDraft();
   return std::vector<v1::ChunkPlacement>(response.chunks().begin(), response.chunks().end());
-}
-
-std::vector<v1::ReplicaLocation> DraftWriter::ChainOf(
-    const v1::ChunkPlacement& placement, const std::vector<std::string>& avoid,
-    const std::vector<std::string>& failed_here) const {
-  for (const auto* without : {&avoid, &failed_here}) {
-    std::vector<v1::ReplicaLocation> chain;
-    std::copy_if(placement.servers().begin(), placement.servers().end(), std::back_inserter(chain),
-                 [&](const v1::ReplicaLocation& s) { return !Contains(*without, s.server_id()); });
-    if (chain.size() >= required_replicas_) {
-      return chain;
-    }
-  }
-  return {placement.servers().begin(), placement.servers().end()};
-}
-
-bool DraftWriter::MayUseMoreServers(const std::vector<v1::ReplicaLocation>& chain,
-                                    const std::vector<std::string>& avoid,
-                                    const std::vector<std::string>& failed_here) {
-  if (avoid.empty()) return false;
-  const SteadyTime now = RealClock().SteadyNow();
-  health_.ForgetFailuresThatWeaken(chain, wanted_replicas_, now);
-  const std::vector<std::string> still_avoided = health_.ToAvoid(now);
-  return std::any_of(avoid.begin(), avoid.end(), [&](const std::string& id) {
-    return !Contains(still_avoided, id) && !Contains(failed_here, id);
-  });
 }
 
 std::string DraftWriter::Blame(const std::vector<v1::ReplicaLocation>& chain,

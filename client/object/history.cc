@@ -55,9 +55,8 @@ bool IsEntryBefore(const v1::DeletedEntry& a, const v1::DeletedEntry& b) {
 }  // namespace
 
 absl::Status History::CheckSupported() {
-  return ExplainOldMaster(
-      AskAllShards<v1::GetHistoryResponse>(client_.metadata(), v1::GetHistoryRequest(), control_)
-          .status());
+  return AskAllShards<v1::GetHistoryResponse>(client_.metadata(), v1::GetHistoryRequest(), control_)
+      .status();
 }
 
 absl::StatusOr<std::vector<v1::GetHistoryResponse::Bucket>> History::Get(
@@ -70,7 +69,7 @@ absl::StatusOr<std::vector<v1::GetHistoryResponse::Bucket>> History::Get(
 absl::StatusOr<v1::ListDeletedResponse> History::ListDeleted(
     const v1::ListDeletedRequest& request) {
   auto pages = AskAllShards<v1::ListDeletedResponse>(client_.metadata(), request, control_);
-  RETURN_IF_ERROR(ExplainOldMaster(pages.status()));
+  RETURN_IF_ERROR(pages.status());
   auto merged = MergePages<v1::DeletedEntry>(
       *std::move(pages), request.limit() == 0 ? kListPageMax : request.limit(),
       [](auto& page) -> auto& { return *page.mutable_entries(); }, IsEntryBefore);
@@ -82,10 +81,7 @@ absl::StatusOr<v1::ListDeletedResponse> History::ListDeleted(
 
 absl::StatusOr<v1::RestoreDeletedResponse> History::Restore(
     const v1::RestoreDeletedRequest& request, const WriteGuard& guard) {
-  auto response =
-      MutateGuarded<v1::RestoreDeletedResponse>(client_.metadata(), guard, request, control_);
-  RETURN_IF_ERROR(ExplainOldMaster(response.status()));
-  return response;
+  return MutateGuarded<v1::RestoreDeletedResponse>(client_.metadata(), guard, request, control_);
 }
 
 absl::StatusOr<std::map<uint64_t, TargetBacklog>> History::Backlog(
@@ -94,7 +90,7 @@ absl::StatusOr<std::map<uint64_t, TargetBacklog>> History::Backlog(
   request.mutable_targets()->Add(targets.begin(), targets.end());
   const auto responses =
       AskAllShards<v1::GetReplicationBacklogResponse>(client_.metadata(), request, control_);
-  RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
+  RETURN_IF_ERROR(responses.status());
   ASSIGN_OR_RETURN(const uint32_t shard_count, client_.metadata().routing().ShardCount());
   std::map<uint64_t, TargetBacklog> backlogs;
   uint64_t counted_unix_ms = std::numeric_limits<uint64_t>::max();

@@ -27,7 +27,6 @@ struct TargetBacklog {
 // Deleted entries, snapshots and the backlog of replication (protos/history.proto, protos/replication.proto).
 //
 // Thread-safe and cheap to construct; the client and `cancel` outlive it. Failure: as Client, and
-// NOT_SUPPORTED_YET unless every group is at feature level 9.
 class History {
  public:
   explicit History(Client& client, Cancellation* cancel = nullptr)

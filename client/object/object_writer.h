@@ -45,12 +45,7 @@ void AddPrecondition(const Options& options, Request& request) {
     if (options.new_version.has_value()) *request.mutable_new_version() = *options.new_version;
   }
   if constexpr (requires { options.version_id; }) {
-    if (!options.version_id.has_value()) return;
-    request.set_version_id(*options.version_id);
-    // A master without versions ignores the id, and must not change the current object instead.
-    if (*options.version_id != 0 && !options.if_generation_match.has_value()) {
-      request.mutable_precondition()->set_if_generation_match(*options.version_id);
-    }
+    if (options.version_id.has_value()) request.set_version_id(*options.version_id);
   }
 }
 

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/master/metadata_client.h"
 #include "client/object/object_lister.h"
@@ -25,23 +24,13 @@ v1::SetReplicationRequest ReplicationRequest(const std::string& key, uint32_t re
   return request;
 }
 
-// A master that does not know follow_default sees a request for 0 replicas.
-absl::Status ExplainOldMaster(const absl::Status& status, uint32_t replicas) {
-  return replicas == 0 && absl::IsInvalidArgument(status) &&
-                 absl::StrContains(status.message(), "wanted_replicas")
-             ? MakeError(
-                   v1::REASON_NOT_SUPPORTED_YET,
-                   "the master runs an older release: upgrade it, or specify a number of copies")
-             : status;
-}
-
 }  // namespace
 
 absl::Status SetObjectReplicas(Client& client, const std::string& key, uint32_t replicas,
                                Cancellation* cancel) {
   const auto response = client.metadata().Mutate<v1::SetReplicationResponse>(
       ReplicationRequest(key, replicas), {cancel, {}});
-  return ExplainOldMaster(response.status(), replicas);
+  return response.status();
 }
 
 absl::StatusOr<PrefixReplicas> SetPrefixReplicas(Client& client, const std::string& prefix,
@@ -70,7 +59,7 @@ absl::StatusOr<PrefixReplicas> SetPrefixReplicas(Client& client, const std::stri
       } else if (reason == v1::REASON_OBJECT_INLINE) {  // replaced since it was listed
         ++result.inline_objects;
       } else if (reason != v1::REASON_OBJECT_NOT_FOUND) {
-        return Annotate(ExplainOldMaster(outcome.status(), replicas),
+        return Annotate(outcome.status(),
                         absl::StrCat("stopped after ", result.objects, " objects: "));
       }
     }

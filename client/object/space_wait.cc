@@ -16,7 +16,7 @@ namespace {
 constexpr absl::Duration kReclaimCallTimeout = absl::Seconds(2);
 constexpr absl::Duration kReclaimPause = absl::Milliseconds(500);
 
-// A group that is slow or elects a leader may have space to free; one that is too old has none.
+// A group that is slow or elects a leader may have space to free.
 bool MayReclaimDespite(const absl::Status& failure) {
   return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure);
 }

@@ -36,13 +36,6 @@ v1::DeleteObjectRequest ToRequest(const Deletion& deletion) {
   return request;
 }
 
-// Below feature level 3 no object has a version id.
-absl::Status ExplainDeletion(const Deletion& deletion, const absl::Status& status) {
-  const bool unknown_id =
-      deletion.version_id.value_or(0) != 0 && ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET;
-  return unknown_id ? MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such version") : status;
-}
-
 }  // namespace
 
 std::optional<uint64_t> DeleteMarkerOf(const absl::Status& status) {
@@ -70,8 +63,6 @@ absl::StatusOr<ListResult> Versions::List(const ListOptions& options,
   request.set_limit(static_cast<uint32_t>(limit));
   if (after_version_id.has_value()) request.set_after_version_id(*after_version_id);
   auto pages = AskAllShards<v1::ListVersionsResponse>(client_.metadata(), request, control_);
-  // While a master runs an older release, no bucket can be versioned.
-  if (absl::IsUnimplemented(pages.status())) return client_.List(options);
   RETURN_IF_ERROR(pages.status());
   auto merged = MergePages<v1::ObjectInfo>(
       *std::move(pages), limit, [](auto& page) -> auto& { return *page.mutable_objects(); },
@@ -101,10 +92,8 @@ absl::Status Versions::ForEachPage(
 
 absl::StatusOr<v1::DeleteObjectResponse> Versions::Delete(const Deletion& deletion,
                                                           const WriteGuard& guard) {
-  auto response = MutateGuarded<v1::DeleteObjectResponse>(client_.metadata(), guard,
-                                                          ToRequest(deletion), control_);
-  if (!response.ok()) return ExplainDeletion(deletion, response.status());
-  return response;
+  return MutateGuarded<v1::DeleteObjectResponse>(client_.metadata(), guard, ToRequest(deletion),
+                                                 control_);
 }
 
 std::vector<absl::StatusOr<v1::DeleteObjectResponse>> Versions::DeleteAll(
@@ -128,7 +117,7 @@ std::vector<absl::StatusOr<v1::DeleteObjectResponse>> Versions::DeleteAll(
         stale = outcomes[i].status();
         open.push_back(sent[i]);
       } else {
-        results[sent[i]] = ExplainDeletion(deletions[sent[i]], outcomes[i].status());
+        results[sent[i]] = outcomes[i].status();
       }
     }
     RETURN_IF_ERROR(stale);
@@ -149,7 +138,7 @@ absl::StatusOr<uint64_t> Versions::SetLock(const std::string& key,
   *request.mutable_lock() = lock;
   request.set_bypass_governance(bypass_governance);
   const auto response = client_.metadata().Mutate<v1::SetObjectLockResponse>(request, control_);
-  RETURN_IF_ERROR(ExplainOldMaster(response.status()));
+  RETURN_IF_ERROR(response.status());
   return response->version_id();
 }
 
@@ -159,7 +148,7 @@ absl::Status Versions::SetRules(const v1::SetBucketRulesRequest& request) {
   std::set<uint32_t> done;
   while (true) {
     const auto responses = metadata.AskGroups<v1::SetBucketRulesResponse>(request, control_);
-    RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
+    RETURN_IF_ERROR(responses.status());
     for (const auto& [group, response] : *responses) {
       done.insert(response.shards().begin(), response.shards().end());
     }

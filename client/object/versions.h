@@ -32,7 +32,6 @@ std::optional<uint64_t> DeleteMarkerOf(const absl::Status& status);
 // version, and an absent one the current version. GetOptions and MetadataUpdate also take one.
 //
 // Thread-safe and cheap to construct; the client and `cancel` outlive it. Failure: as Client, and
-// NOT_SUPPORTED_YET for what needs feature level 3.
 class Versions {
  public:
   explicit Versions(Client& client, Cancellation* cancel = nullptr)

@@ -20,9 +20,6 @@ absl::StatusOr<uint64_t> RaiseAllShards(MetadataClient& metadata, uint64_t epoch
                  control.cancel);
   while (true) {
     const auto responses = metadata.AskGroups<v1::RaiseWriteEpochResponse>(request, control);
-    if (absl::IsUnimplemented(responses.status())) {
-      return MakeError(v1::REASON_NOT_SUPPORTED_YET, "a master runs an older release");
-    }
     RETURN_IF_ERROR(responses.status());
     for (const auto& [group, response] : *responses) {
       raised.insert(response.shards().begin(), response.shards().end());

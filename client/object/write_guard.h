@@ -17,7 +17,6 @@ namespace ballast::client {
 
 // Makes every guarded write check again unless its guard began after this call did. `known` is the
 // highest epoch that the caller has seen. Returns the new epoch.
-//   FAILED_PRECONDITION / NOT_SUPPORTED_YET   a group is below feature level 1
 absl::StatusOr<uint64_t> RaiseWriteEpoch(MetadataClient& metadata, uint64_t known,
                                          const CallControl& control);
 

@@ -89,7 +89,6 @@ class Client {
   absl::StatusOr<uint64_t> Delete(const std::string& key, const DeleteOptions& options);
 
   // Changes an object's user metadata in one step; its bytes and generation stay. Errors as Delete;
-  // FAILED_PRECONDITION / NOT_SUPPORTED_YET until the object's group is at feature level 1.
   absl::Status UpdateMetadata(const std::string& key, const MetadataUpdate& update);
 
   // Sets how many replicas an object and its chunks should have, 1..5; its generation stays. They

@@ -119,15 +119,11 @@ struct ClientOptions {
   // For a client in the process of a master: begins a call without gRPC, if it can be made so; else null. Null: all go by gRPC.
   std::function<std::shared_ptr<DirectCall>(const std::string& address, const MethodCall& call)>
       direct_call;
-  // This and the two write_own fields are an older form of `own_servers`, and are used without it.
-  FindOpenChunk find_open_chunk;
 
   // Called when an operation has been waiting for the cluster for longer than a second, at most
   // every five seconds: text for people ("no leader ... retrying"). Any thread; must not block.
   std::function<void(absl::string_view)> on_waiting;
 
-  WriteOwnChunks write_own_chunks;
-  WriteOwnChunk write_own_chunk;
   // A Put of known size allocates chunks for so many bytes in one call, or for puts_in_flight chunks.
   uint64_t allocate_ahead_bytes = 0;
   // Reads a replica on this machine first, whatever the ReplicaChoice. Several machines then cache a chunk.

@@ -18,7 +18,7 @@
 namespace ballast {
 namespace {
 
-constexpr absl::Duration kRefusalMemory = absl::Seconds(30);  // the server may be upgraded
+constexpr absl::Duration kRefusalMemory = absl::Seconds(30);  // the server's settings may change
 // Well below kBulkIdleTimeout, so that a server does not close a connection just when it is used again.
 constexpr absl::Duration kReuseWithin = absl::Seconds(30);
 constexpr absl::Duration kBusyPauseMin = absl::Milliseconds(5);

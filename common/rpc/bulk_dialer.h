@@ -45,7 +45,7 @@ class BulkDialer {
     // Takes an idle connection or opens one. A second call opens a new one, and drops the idle ones
     // of this server. A server that has too many connections is waited for, up to the stall timeout.
     //   RESOURCE_EXHAUSTED / OVERLOADED   it still has
-    //   UNIMPLEMENTED   the server is older, or refuses this caller; use gRPC
+    //   UNIMPLEMENTED   the server does not offer it, or refuses this caller; use gRPC
     //   UNAVAILABLE     it cannot be reached
     absl::Status Connect();
     // The caller interrupts the lease if the server falls silent, so a slow handshake can be waited for.

@@ -80,7 +80,7 @@ absl::Status FromGrpc(const grpc::Status& status) {
   if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED && status.error_message().empty()) {
     return absl::UnimplementedError(
         "the server does not offer this call: it is still waiting for its peers (see its log), "
-        "runs an older release, or is another kind of server");
+        "or is another kind of server");
   }
   if (IsOutOfBuffers(status)) {
     return absl::UnavailableError("the server has too many bytes in flight; retry later");

@@ -174,7 +174,7 @@ JobResult TrustAgent::PollAndReport() {
   if (store_->Get().locked_out) return absl::InvalidArgumentError(kLockedOutText);
   const absl::Status status = Poll();
   Apply();
-  // Others report unreachable controllers, and those of older releases have nothing to say.
+  // Others report unreachable controllers, and those that still wait for their peers.
   if (IsRetryable(status) || absl::IsUnimplemented(status) || store_->Get().locked_out) {
     return status;
   }

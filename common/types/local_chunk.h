@@ -28,15 +28,7 @@ struct LocalChunk {
   std::shared_ptr<const void> owner;  // of descriptor and blocks
 };
 
-// The chunk, if its server is in this process and has it open. Thread-safe; never waits for a disk.
-using FindOpenChunk =
-    std::function<std::optional<LocalChunk>(const std::string& server_id, ChunkHandle handle)>;
-
-// Starts WriteSmallChunks if its server is in this process, and returns whether it did. `done` runs on
-// another thread; the messages live until then. Thread-safe; never waits for a disk.
 using WriteDone = std::function<void(const absl::Status&)>;
-using WriteOwnChunks = std::function<bool(const v1::WriteSmallChunksRequest&,
-                                          v1::WriteSmallChunksResponse&, const WriteDone& done)>;
 
 // A whole chunk in memory, which does not change while `data` is shared.
 struct ChunkInMemory {
@@ -47,9 +39,6 @@ struct ChunkInMemory {
   std::vector<Crc32c> blocks;
   bool rarely_read = false;  // as in ChunkWriteRequest
 };
-// As WriteOwnChunks, for one chunk of any length. It has the outcomes of WriteChunk.
-using WriteOwnChunk = std::function<bool(const std::string& server_id, const ChunkInMemory& chunk,
-                                         const WriteDone& done)>;
 
 struct ChunkRange {
   ChunkHandle handle;
@@ -65,11 +54,14 @@ class OwnChunkServers {
 
   // False: WriteOwnChunk would not start a write.
   virtual bool MayHost(const std::string& server_id) const = 0;
-  // As the function types above.
+  // The chunk, if its server is in this process and has it open.
   virtual std::optional<LocalChunk> FindOpen(const std::string& server_id,
                                              ChunkHandle handle) const = 0;
+  // Starts WriteSmallChunks if its server is in this process, and returns whether it did. `done` runs on
+  // another thread; the messages live until then.
   virtual bool WriteOwn(const v1::WriteSmallChunksRequest& request,
                         v1::WriteSmallChunksResponse& response, const WriteDone& done) const = 0;
+  // As WriteOwn, for one chunk of any length. It has the outcomes of WriteChunk.
   virtual bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
                              const WriteDone& done) const = 0;
   // Starts to open the chunk and to read a range of it into the page cache, if its server is in this

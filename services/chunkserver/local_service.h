@@ -35,7 +35,7 @@ class LocalService {
                const std::string& address);
   ~LocalService();
 
-  // A FindOpenChunk, on the thread of its caller. Counts as a read.
+  // OwnChunkServers::FindOpen, on the thread of its caller. Counts as a read.
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle);
 
  private:

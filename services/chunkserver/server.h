@@ -54,12 +54,10 @@ class Server {
   void Drain();
   // Whether a read or write of a client is in flight.
   bool HasTransfers() const;
-  // For clients in this process: a FindOpenChunk.
+  // For clients in this process, as in OwnChunkServers.
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle);
-  // Likewise: a WriteOwnChunks.
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
                 const WriteDone& done);
-  // Likewise: a WriteOwnChunk.
   bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
                      const WriteDone& done);
   // Likewise: as in OwnChunkServers.

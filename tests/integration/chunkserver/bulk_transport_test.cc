@@ -17,6 +17,7 @@
 #include "common/security/tls_stream.h"
 #include "services/chunkserver/bulk_request.h"
 #include "tests/integration/chunkserver/data_fixture.h"
+#include "tests/integration/chunkserver/fake_own_servers.h"
 #include "tests/integration/rpc/security_fixture.h"
 #include "tests/support/hex_example.h"
 #include "tests/support/mem_file_system.h"
@@ -461,13 +462,15 @@ TEST_F(BulkTransportTest, OneChunkGoesToServersOfEitherKindSideBySide) {
   older.DisableBulk();
   TestDataServer own;
   BulkOnlyPort port(server_);
-  const WriteOwnChunk write_own = [&](const std::string& id, const ChunkInMemory& chunk,
-                                      const WriteDone& done) {
+  FakeOwnServers servers;
+  servers.hosted = own.id();
+  servers.write_chunk = [&](const std::string& id, const ChunkInMemory& chunk,
+                            const WriteDone& done) {
     return id == own.id() && own.service().WriteOwnChunk(own.store(), chunk, done);
   };
   client::ChunkIo io({.cluster_id = kCluster,
                       .connect_timeout = kPatience,
-                      .write_own_chunk = write_own,
+                      .own_servers = &servers,
                       .bulk_transport = true});
   client::ChunkWriteRequest request = RequestFor(1, port.location());
   request.chain = {port.location(), own.location(), older.location()};

@@ -8,6 +8,7 @@
 #include "client/chunk/chunk_io.h"
 #include "client/chunk/local_io.h"
 #include "tests/integration/chunkserver/data_fixture.h"
+#include "tests/integration/chunkserver/fake_own_servers.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -97,11 +98,13 @@ TEST_F(LocalServiceTest, PutsNoMoreIntoADestinationThanItsLength) {
 TEST_F(LocalServiceTest, WithinTheProcessItLendsWhatIsOpenAndStillThere) {
   const std::string data = RandomBytes(200'000, 200'000);
   ASSERT_OK(Write(1, data));
+  FakeOwnServers servers;
+  servers.find_open = [this](const std::string& id, ChunkHandle handle) {
+    return one_.service->FindOpen(id, handle);
+  };
   client::ChunkIo own({.cluster_id = kCluster,
                        .connect_timeout = absl::Milliseconds(100),
-                       .find_open_chunk = [this](const std::string& id, ChunkHandle handle) {
-                         return one_.service->FindOpen(id, handle);
-                       }});
+                       .own_servers = &servers});
   client::ChunkReadRequest request;
   request.handle = ChunkHandle(ShardId(1), 1);
   request.replica.set_server_id(one_.id);
@@ -115,25 +118,6 @@ TEST_F(LocalServiceTest, WithinTheProcessItLendsWhatIsOpenAndStillThere) {
   EXPECT_FALSE(one_.service->FindOpen(two_.id, request.handle));
   ASSERT_OK(one_.store->Delete(request.handle, 0));
   EXPECT_FALSE(one_.service->FindOpen(one_.id, request.handle));
-}
-
-TEST_F(LocalServiceTest, LocalIoAloneReadsAChunkThatItsOptionsLend) {
-  ASSERT_OK(Write(1, "chunk"));
-  ASSERT_OK(Read(one_, 1).first.status);
-  client::ChunkIoOptions options;
-  options.find_open_chunk = [this](const std::string& id, ChunkHandle handle) {
-    return one_.service->FindOpen(id, handle);
-  };
-  client::LocalIo local(options, BufferPool::Make(kBlockBytes, 1));
-  client::ChunkReadRequest request;
-  request.handle = ChunkHandle(ShardId(1), 1);
-  request.replica.set_server_id(one_.id);
-  request.replica.set_address(one_.address + "0");  // no socket has this name
-  client::RangeReceiver receiver(0, 0);
-  const auto discard = [](absl::string_view) { return absl::OkStatus(); };
-  ASSERT_OK_AND_ASSIGN(const bool complete, local.Read(request, receiver, discard));
-  EXPECT_TRUE(complete);
-  EXPECT_EQ(receiver.crc32c(), ComputeCrc32c("chunk"));
 }
 
 TEST_F(LocalServiceTest, WritesToAllServersAndReadsAnyRange) {

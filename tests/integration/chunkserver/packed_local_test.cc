@@ -6,6 +6,7 @@
 #include "common/types/blocks.h"
 #include "services/chunkserver/local_service.h"
 #include "tests/integration/chunkserver/data_fixture.h"
+#include "tests/integration/chunkserver/fake_own_servers.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -47,11 +48,11 @@ TEST(PackedLocalTest, ClientsReadAPackedChunkFromItsContainer) {
   client::ChunkIo by_socket({.cluster_id = kCluster});
   expect_read(by_socket, 2, address);
   // Opening one chunk has opened all in its container.
-  client::ChunkIo in_process(
-      {.cluster_id = kCluster,
-       .find_open_chunk = [&](const std::string& server, ChunkHandle handle) {
-         return service.FindOpen(server, handle);
-       }});
+  FakeOwnServers servers;
+  servers.find_open = [&](const std::string& server, ChunkHandle handle) {
+    return service.FindOpen(server, handle);
+  };
+  client::ChunkIo in_process({.cluster_id = kCluster, .own_servers = &servers});
   expect_read(in_process, 3, "127.0.0.1:0");
 }
 

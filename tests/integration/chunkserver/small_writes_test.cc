@@ -6,6 +6,7 @@
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/status_bridge.h"
 #include "tests/integration/chunkserver/data_fixture.h"
+#include "tests/integration/chunkserver/fake_own_servers.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -80,11 +81,12 @@ TEST_F(SmallWritesTest, ConcurrentWritesReachEveryServer) {
 }
 
 TEST_F(SmallWritesTest, AServerOfThisProcessIsCalledDirectly) {
-  const auto write_own = [this](const v1::WriteSmallChunksRequest& request,
-                                v1::WriteSmallChunksResponse& response, const WriteDone& done) {
+  FakeOwnServers servers;
+  servers.write_small = [this](const v1::WriteSmallChunksRequest& request,
+                               v1::WriteSmallChunksResponse& response, const WriteDone& done) {
     return request.server_id() == a_.id() && a_.service().WriteOwn(request, response, done);
   };
-  client::ChunkIo io({.cluster_id = kCluster, .write_own_chunks = write_own});
+  client::ChunkIo io({.cluster_id = kCluster, .own_servers = &servers});
   const std::string data = DataOf(1);
   client::ChunkWriteRequest request{.handle = HandleOf(1),
                                     .chain = {a_.location(), b_.location()},

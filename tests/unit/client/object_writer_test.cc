@@ -234,30 +234,6 @@ TEST_F(ObjectWriterTest, AServerThatFailedEarlierIsLeftOutWhileOthersSuffice) {
   EXPECT_EQ(chunks_.chunks_on("s1"), 0u);
 }
 
-TEST(ServerHealthTest, AFailureWeakensNewChunksOnlyWhileItIsRecent) {
-  const auto at = [](const std::string& address) {
-    v1::ReplicaLocation server;
-    server.set_server_id(address);
-    server.set_address(address);
-    return server;
-  };
-  const SteadyTime start = RealClock().SteadyNow();
-  ServerHealth health(absl::Seconds(30));
-  health.Failed(at("a:3"), start);
-  health.Failed(at("b:1"), start);
-  health.FellSilent(at("c:1"), start);
-  const auto left_after = [&](int seconds, const std::vector<v1::ReplicaLocation>& chain) {
-    health.ForgetFailuresThatWeaken(chain, 2, start + absl::Seconds(seconds));
-    return health.AllFailedLately(start + absl::Seconds(seconds));
-  };
-  using ::testing::ElementsAre;
-  EXPECT_THAT(left_after(1, {at("a:1")}), ElementsAre("a:3", "b:1", "c:1"));
-  EXPECT_THAT(left_after(2, {at("a:1"), at("d:1")}), ElementsAre("a:3", "b:1", "c:1"));
-  EXPECT_THAT(left_after(2, {at("a:1"), at("a:2")}), ElementsAre("a:3", "c:1"));
-  EXPECT_THAT(left_after(9, {at("a:1")}), ElementsAre("c:1"));
-  EXPECT_THAT(left_after(10, {at("a:1")}), ElementsAre());
-}
-
 TEST_F(ObjectWriterTest, NeverStoresFewerReplicasThanRequired) {
   master_.SetServers(2);
   chunks_.Set("s2", [](auto& f) { f.down = true; });

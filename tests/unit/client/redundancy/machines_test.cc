@@ -125,7 +125,6 @@ TEST_F(MachinesStatusTest, SavingsAreNamedUnlessTheOperatorChoseTheLayout) {
     return std::string();
   };
   EXPECT_EQ(advice(), "") << "the upgrade is not complete";
-  status_.controllers[0].status->set_feature_level(8);
   EXPECT_THAT(advice(), StartsWith("2+1 erasure coding would take 1.50 instead of 2.00 bytes"));
   EXPECT_THAT(advice(), HasSubstr("free up to 1"));
   v1::Settings& settings = *status_.registry.mutable_settings();
@@ -178,8 +177,6 @@ TEST_F(MachinesStatusTest, FiveVotersSurviveWhatTheCopiesSurvive) {
   SetObjects(3, 1);
   EXPECT_THAT(Assess().text, StartsWith("DEGRADED: does not survive the loss of a machine; "));
   EXPECT_THAT(Assess().text, HasSubstr("7 objects depend on one machine"));
-  counts_.clear_objects_by_zones();
-  EXPECT_EQ(Assess().text, "survives the loss of any 2 disks") << "an older leader";
 }
 
 TEST_F(MachinesStatusTest, TwoMachinesAreDescribedOneByOne) {

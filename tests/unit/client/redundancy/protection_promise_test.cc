@@ -36,7 +36,6 @@ class ProtectionPromiseTest : public JoinedStatusTest {
     status_ = {};
     Start(roles[disks_by_machine.size() - 1], replicas);
     settings().set_min_replicas(std::max(replicas, 2u) - 1);
-    status_.controllers[0].status->set_feature_level(kCompactModeLevel);
     for (uint32_t id = 1; id <= disks_by_machine.size(); ++id) {
       (*status_.servers)[id - 1].set_address(absl::StrCat("host", id, ":7402"));
       for (size_t i = 1; i < disks_by_machine[id - 1]; ++i) {

@@ -279,7 +279,7 @@ TEST(IsDiskFullTest, ADiskIsFullBelowOneChunkOrAShareOfItsCapacity) {
   server.set_used_bytes(360 * kMiB);
   EXPECT_FALSE(IsDiskFull(server));
   server.set_used_bytes(361 * kMiB);
-  EXPECT_TRUE(IsDiskFull(server)) << "an older server, without available_bytes";
+  EXPECT_TRUE(IsDiskFull(server)) << "without available_bytes";
   server.set_available_bytes(8 * kMiB);
   EXPECT_FALSE(IsDiskFull(server));
   server.set_available_bytes(7 * kMiB);
@@ -332,8 +332,6 @@ TEST_F(RedundancyRulesTest, WhatIsNotReportedIsNotGuessed) {
   EXPECT_THAT(Assess().text, HasSubstr("unknown: /d1 does not report its device"));
   copies_[1]->set_shards_counted(0);
   EXPECT_THAT(Assess().text, HasSubstr("unknown: waiting for disks to report"));
-  copies_[1] = absl::UnimplementedError("");
-  EXPECT_EQ(Assess().text, "redundancy unknown: the leader of group 1 runs an older release");
   copies_.clear();
   EXPECT_EQ(Assess().text, "redundancy unknown: group 1 has no leader");
   EXPECT_FALSE(Assess().known);
