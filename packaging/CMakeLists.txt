@@ -49,11 +49,10 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/ballast)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/Ballast)
 install(TARGETS ballast_client EXPORT BallastTargets INCLUDES DESTINATION ${headers})
-install(DIRECTORY ../client ../protos ${CMAKE_BINARY_DIR}/gen/protos DESTINATION ${headers}
-  FILES_MATCHING PATTERN "*.h" PATTERN "*.proto" PATTERN secure.h EXCLUDE PATTERN verbs.h EXCLUDE PATTERN cli EXCLUDE
-  PATTERN node EXCLUDE PATTERN python EXCLUDE)
-install(DIRECTORY ../common/base ../common/env ../common/routing ../common/rpc ../common/security ../common/types
-  DESTINATION ${headers}/common FILES_MATCHING PATTERN "*.h")
+install(SCRIPT install_headers.cmake)
+install(CODE "cmake_path(APPEND CMAKE_INSTALL_PREFIX \"${headers}\" OUTPUT_VARIABLE destination)
+  ballast_install_headers(\"${CMAKE_SOURCE_DIR}\" \"${CMAKE_BINARY_DIR}/gen\" \"\${destination}\")")
+install(DIRECTORY ../protos DESTINATION ${headers} FILES_MATCHING PATTERN "*.proto")
 install(EXPORT BallastTargets NAMESPACE Ballast:: DESTINATION ${package})
 write_basic_package_version_file(BallastConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES BallastConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/BallastConfigVersion.cmake DESTINATION ${package})
