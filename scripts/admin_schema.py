@@ -21,18 +21,22 @@ from typing import Any
 from google.protobuf import descriptor_pb2
 
 TOP = Path(__file__).resolve().parent.parent
-OPENAPI_PATH = "protos/admin_openapi.json"
 METHODS_PAGE_PATH = "docs/reference/admin_methods.md"
-TYPESCRIPT_PATHS = [
-    "client/node/types/admin_types.d.ts",
-    "console/src/api/admin_types.ts",
-]
+# Committed, because npm installs the Node package from git without a build. The console uses it too.
+TYPESCRIPT_PATH = "client/node/types/admin_types.d.ts"
 
 COMMAND = "./dev python scripts/admin_schema.py"
 NOTICE = f"Generated from the protos by `{COMMAND}`. Do not edit: a test checks that it is current."
 HTTP_PREFIX = "/.ballast/admin/v1/"
 ERROR_MESSAGE = ".ballast.v1.admin.Error"
 RENAMED = {ERROR_MESSAGE: "AdminError"}  # `Error` is built into most languages
+
+OPENAPI_SOURCE = """\
+#include "absl/strings/string_view.h"
+namespace ballast::admin {
+absl::string_view OpenApiDocument() { return R"json(%s)json"; }
+}
+"""
 
 HTTP_ERRORS = {
     "400": ("InvalidArgument", "The body is not JSON, or has an unknown field or a bad value. Nothing was changed."),
@@ -327,7 +331,7 @@ def openapi_document(service: Service) -> str:
                    for method in service.methods}
     text = json_text({
         "openapi": "3.0.3",
-        "x-generated": NOTICE,
+        "x-generated": "Generated from the protos.",
         "info": {
             "title": "Ballast admin API",
             "version": "1",
@@ -420,11 +424,12 @@ METHODS_PAGE_HEAD = f"""\
 {NOTICE}
 
 These are the methods of `ballast.v1.admin.Admin`. The [service definition](../../protos/admin_service.proto)
-and the [OpenAPI document](../../{OPENAPI_PATH}) have their requests, responses and errors.
+and the [OpenAPI document](admin_api.md) have their requests, responses and errors.
 
 | column | meaning |
 |---|---|
-| subcommand | the subcommand of `ballast` that names the call in the audit log |
+| subcommand | names the call in the audit log, after `ballast`. To make a call about disks or machines, use \
+`ballast disk` or `ballast machine` |
 | role | the least role of a gRPC caller: `client`, `node`, `administrator`, or `local_user`, which is root or the \
 server's user on its machine |
 | key | the least access key of an HTTP or console caller: `read_only` or `unrestricted`; `none` if no key suffices |
@@ -450,11 +455,14 @@ def methods_page(service: Service) -> str:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--check", action="store_true", help="write nothing, and fail if a file is not current")
-    check = parser.parse_args().check
+    parser.add_argument("--openapi-source", type=Path, help="write only this C++ file, with the OpenAPI document")
+    arguments = parser.parse_args()
+    check = arguments.check
     service = Service()
-    outputs = {OPENAPI_PATH: openapi_document(service), METHODS_PAGE_PATH: methods_page(service),
-               **dict.fromkeys(TYPESCRIPT_PATHS, typescript_types(service))}
-    # A current file is not rewritten, because a new time stamp makes the build run CMake again.
+    if arguments.openapi_source:
+        arguments.openapi_source.write_text(OPENAPI_SOURCE % openapi_document(service), encoding="utf-8")
+        return 0
+    outputs = {METHODS_PAGE_PATH: methods_page(service), TYPESCRIPT_PATH: typescript_types(service)}
     stale = [path for path, text in outputs.items()
              if not (TOP / path).exists() or (TOP / path).read_text(encoding="utf-8") != text]
     for path in stale:

@@ -57,15 +57,11 @@ if(BALLAST_GRPC)
   target_compile_options(admin_switchover PRIVATE -O1)
   target_link_libraries(admin_methods PUBLIC admin_switchover)
 
-  set(openapi ${CMAKE_SOURCE_DIR}/protos/admin_openapi.json)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${openapi})
-  file(READ ${openapi} document)
-  file(CONFIGURE OUTPUT openapi.cc @ONLY CONTENT [[
-#include "absl/strings/string_view.h"
-namespace ballast::admin {
-absl::string_view OpenApiDocument() { return R"json(@document@)json"; }
-}
-]])
+  file(GLOB protos ${CMAKE_SOURCE_DIR}/protos/*.proto)
+  add_custom_command(OUTPUT openapi.cc
+    COMMAND ${CMAKE_COMMAND} -E env --modify PATH=path_list_prepend:$<TARGET_FILE_DIR:protobuf::protoc>
+            ${BALLAST_PYTHON} -B ${CMAKE_SOURCE_DIR}/scripts/admin_schema.py --openapi-source openapi.cc
+    DEPENDS ${CMAKE_SOURCE_DIR}/scripts/admin_schema.py ${protos} COMMENT "Generating the OpenAPI document" VERBATIM)
   ballast_library(admin_service SOURCES http_api.cc service.cc ALONE ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc
     DEPS admin_methods)
   foreach(library admin_identity_methods admin_messages admin_methods admin_service)  # not on the path of any object

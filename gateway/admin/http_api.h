@@ -35,7 +35,7 @@ absl::Status ServeJsonCall(Service& service, const Method& method, const Request
 void HandleHttpRequest(Service& service, bool enabled, const s3::Request& request,
                        s3::Response& response);
 
-// The content of protos/admin_openapi.json.
+// scripts/admin_schema.py generates it during the build.
 absl::string_view OpenApiDocument();
 
 // For Requester::recheck of the method `name`. It refers to `router` and `request`.

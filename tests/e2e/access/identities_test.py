@@ -10,7 +10,7 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from access_case import policy, statement
-from admin_case import AdminCase, admin_methods
+from admin_case import PREFIX, AdminCase, admin_methods
 from cluster_case import BINARIES, CALL_SECONDS, TOP
 from polling import poll_until
 
@@ -157,7 +157,7 @@ class IdentitiesTest(AdminCase):
         self.writes("OK", *app, bucket="other")
 
     def test_an_action_opens_exactly_the_methods_that_declare_it(self):
-        document = json.loads((TOP / "protos/admin_openapi.json").read_text())
+        document = json.loads(self.http().client.send("GET", PREFIX + "openapi.json").body)
         actions = {
             path["post"]["operationId"]: path["post"]["x-ballast-action"]
             for path in document["paths"].values()

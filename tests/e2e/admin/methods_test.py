@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 import grpc
 
 from admin_case import PREFIX, AdminCase, admin_methods
-from cluster_case import CALL_SECONDS, TOP
+from cluster_case import CALL_SECONDS
 
 POLICY = json.dumps({"Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::files/*"}]})
 SECRET = "a-supplied-secret"
@@ -297,7 +297,8 @@ class MethodsTest(AdminCase):
 
     def test_it_serves_its_openapi_document(self):
         reply = self.http().client.send("GET", PREFIX + "openapi.json")
-        self.assertEqual(json.loads(reply.body), json.loads((TOP / "protos/admin_openapi.json").read_text()))
+        calls = [path["post"] for path in json.loads(reply.body)["paths"].values() if "post" in path]
+        self.assertCountEqual([call["operationId"] for call in calls], admin_methods())
 
 
 if __name__ == "__main__":

@@ -317,8 +317,7 @@ TEST_F(StaleSavesTest, ASaveDoesNotCreateADeletedPolicyAgain) {
 TEST(ConsoleSavesTest, EveryMethodThatReplacesAStateTakesTheEditedOne) {
   std::stringstream sources;
   for (const auto& file : std::filesystem::recursive_directory_iterator("console/src")) {
-    if (file.is_regular_file() && file.path().filename() != "admin_types.ts")
-      sources << std::ifstream(file.path()).rdbuf();
+    if (file.is_regular_file()) sources << std::ifstream(file.path()).rdbuf();
   }
   // These do something to what they name, and carry no values that a page has read. UpdateSettings is
   // used for one switch, so a stale call asks for the state that the store has already.
