@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
+#include "common/types/history.h"
 #include "gateway/s3/model/unconfirmed_copy.h"
 
 namespace ballast::s3 {
