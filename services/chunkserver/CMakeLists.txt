@@ -14,7 +14,7 @@ ballast_library(chunkserver_store
           store/chunk_store_reports.cc store/compaction.cc store/container_file.cc store/container_set.cc
           store/label_store.cc store/stall_monitor.cc store/change_markers.cc
           store/chunk_store_containers.cc store/container_append.cc store/stored_index.cc
-          store/chunk_store_cache.cc store/chunk_store_deletes.cc store/file_commits.cc
+          store/chunk_store_cache.cc store/chunk_store_deletes.cc store/file_commits.cc store/migrations.cc
   DEPS chunkserver_core common_env)
 
 # The control loop over its seam to the masters, without gRPC.

@@ -26,7 +26,6 @@
 #include "common/rpc/shardctl_client.h"
 #include "common/rpc/shardctl_watcher.h"
 #include "common/types/error.h"
-#include "common/types/feature_level.h"
 #include "services/chunkserver/chunk_data_service.h"
 #include "services/chunkserver/control/chunk_copier.h"
 #include "services/chunkserver/control/compactor.h"
@@ -51,7 +50,6 @@ constexpr absl::Duration kShutdownGrace = absl::Seconds(2);
 constexpr absl::Duration kRegisterPause = absl::Seconds(1);
 constexpr absl::Duration kScanAtStartMax = absl::Milliseconds(150);
 constexpr absl::Duration kIndexInterval = absl::Seconds(1);
-constexpr FeatureLevel kLargeRecordsLevel = 8;
 
 std::string FolderOf(const Options& options) {
   absl::string_view folder = options.folder;
@@ -90,7 +88,6 @@ struct Server::State {
   void JoinNeighbors();
   void ExportMetrics(const std::string& disk);
   void Register();
-  void AwaitUpgrade();
   void Relocate(const std::string& address, const std::string& zone);
   void Scan();
   void SaveIndex();
@@ -137,7 +134,6 @@ struct Server::State {
   v1::RegisterChunkServerRequest registration_;
   bool relocating_ =
       false;  // the heartbeats still have the previous address and zone; on registrar_
-  bool wants_large_records_;                  // and has not asked yet; on registrar_
   std::unique_ptr<Heartbeater> heartbeater_;  // used on control_
   bool beats_ = false;  // on control_; reads arrive before heartbeater_ exists
   std::unique_ptr<ShardctlWatcher> watcher_;
@@ -161,7 +157,6 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   store.packing.chunk_bytes_max = options.pack_bytes;
   store.packing.seed = MakeSeed();
   store.packing.clock = &RealClock();
-  store.packing.defers_large_records = true;
   store.keeps_index = true;
   store.on_news = [raw = server.get()] {
     if (!raw->news_posted_.exchange(true)) {
@@ -245,7 +240,6 @@ Server::State::State(std::unique_ptr<ServerIdentity> identity, const Options& op
       traffic_(std::make_unique<TrafficControl>(*pacer_, RealClock())),
       scan_helpers_(options.disk_threads),
       disk_(std::make_unique<ThreadPool>("disk", static_cast<int>(options.disk_threads))),
-      wants_large_records_(IsLargeRecord(options.pack_bytes)),
       registrar_(MakeThreadExecutor("registrar")),
       scan_(MakeThreadExecutor("scan")) {}
 
@@ -323,7 +317,6 @@ void Server::State::Register() {
   if (registered.ok()) {
     LogInfo("chunkserver.registered",
             {{"server_index", registered->server_index()}, {"address", registration_.address()}});
-    if (std::exchange(wants_large_records_, false)) AwaitUpgrade();
     gate_->Post([this, now = registration_, relocated = std::exchange(relocating_, false)] {
       if (relocated) heartbeater_->OnRelocated(now.address(), now.zone());
       heartbeater_->OnRegistered();
@@ -342,17 +335,6 @@ void Server::State::Register() {
   }
   LogWarning("chunkserver.not_registered", {{"error", std::string(registered.status().message())}});
   registrar_->RunAfter(kRegisterPause, [this] { Register(); });
-}
-
-// Release 0.3 refuses a directory with large records, so they wait until the cluster cannot return to it.
-void Server::State::AwaitUpgrade() {
-  const auto controller =
-      shardctl_->Call<v1::GetControllerStatusResponse>(v1::GetControllerStatusRequest());
-  if (controller.ok() && controller->feature_level() >= kLargeRecordsLevel) {
-    store_->AllowLargeRecords();
-  } else if (!stopping_) {
-    registrar_->RunAfter(kRegisterPause, [this] { AwaitUpgrade(); });
-  }
 }
 
 // One boot epoch has one address and zone, so the change takes a new one.

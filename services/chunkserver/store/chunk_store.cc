@@ -49,13 +49,11 @@ ChunkStore::ChunkStore(FileSystem& fs, ChunkStoreOptions options)
     : fs_(fs),
       options_(std::move(options)),
       layout_(options_.folder),
-      packed_bytes_max_(std::min(options_.packing.chunk_bytes_max, kPackedChunkBytesMax)),
       markers_(std::make_unique<ChangeMarkers>(fs, options_.folder, options_.keeps_index)),
       containers_(std::make_unique<ContainerSet>(fs, options_, markers_.get())),
       stored_index_(std::make_unique<StoredIndex>(*this)) {
   CHECK_GT(options_.open_files_max, 0u);
   CHECK(!options_.capacity_is_nominal || options_.capacity_bytes > 0);
-  if (!options_.packing.defers_large_records) AllowLargeRecords();
 }
 
 ChunkStore::~ChunkStore() {

@@ -64,8 +64,6 @@ struct PackingOptions {
       kContainerBytesMax;  // at which a container is sealed; large ones later
   uint64_t seed = 0;       // of container ids; clients must not know it
   Clock* clock = nullptr;  // times syncs, so that a slow disk gets fewer seeks; may be null
-  // Chunks above kPackedChunkBytesMax get files until AllowLargeRecords is called.
-  bool defers_large_records = false;
 };
 
 struct ChunkStoreOptions {
@@ -191,10 +189,7 @@ class ChunkStore {
     bool uses_reserve = false;
   };
   std::vector<absl::Status> WritePacked(absl::Span<const SmallChunk> chunks);
-  // Never decreases.
-  uint64_t packed_bytes_max() const { return packed_bytes_max_.load(); }
-  // The directory may get the format that release 0.3 refuses. Does not block.
-  void AllowLargeRecords() { packed_bytes_max_.store(options_.packing.chunk_bytes_max); }
+  uint64_t packed_bytes_max() const { return options_.packing.chunk_bytes_max; }
   // To be called once a second, on all disks at the same moment. Preallocates for single writes to a slow
   // disk, and returns whether there are such writes. Frees what was preallocated once writes have ended.
   bool AdjustPreallocation();
@@ -338,6 +333,7 @@ class ChunkStore {
   friend class ChunkVerification;
   friend class ChunkWriter;
   friend class Compaction;
+  friend class SmallFileMigration;
   friend class StoredIndex;
 
   // What the writer needs: see ChunkWriter.
@@ -441,7 +437,6 @@ class ChunkStore {
   FileSystem& fs_;
   const ChunkStoreOptions options_;
   const StoreLayout layout_;
-  std::atomic<uint64_t> packed_bytes_max_;
   std::atomic<bool> serving_{false};
   std::atomic<bool> stopped_{false};  // by StopServing, and not scanned since
   std::atomic<bool> healthy_{true};

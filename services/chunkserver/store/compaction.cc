@@ -4,19 +4,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "services/chunkserver/store/container_set.h"
 
 namespace ballast::chunkserver {
 namespace {
 
-// The cost in bytes of opening, removing or syncing a file.
-constexpr uint64_t kFileCostBytes = KiB(32);
-constexpr size_t kExaminedPerStepMax = 16384;
 constexpr absl::Duration kPostponeMin = absl::Seconds(1);
 constexpr absl::Duration kPostponeMax = absl::Hours(1);
-constexpr absl::Duration kProgressInterval = absl::Seconds(10);
 constexpr absl::Duration kSampleIntervalMin = absl::Seconds(1);
 constexpr absl::Duration kSampleIntervalMax = absl::Seconds(5);
 constexpr uint64_t kUrgentBytesMax = GiB(4);
@@ -44,7 +39,9 @@ absl::StatusOr<uint64_t> Compaction::Work(SteadyTime now) {
   credit_.Observe(now, counters.writes + counters.packed_deletes, counters.packed_deleted_bytes);
   if (container_ == 0) RETURN_IF_ERROR(ChooseContainer(now));
   if (unconfirmed_ != 0) return kFileCostBytes;
-  return container_ != 0 ? CompactBatch(now) : ConvertBatch(now);
+  if (container_ != 0) return CompactBatch(now);
+  return migration_.Step(now, 2 * BatchBytes(store_.options_.packing),
+                         [this](const auto& chunks) { return MoveChunks(chunks); });
 }
 
 absl::Status Compaction::ChooseContainer(SteadyTime now) {
@@ -161,50 +158,6 @@ absl::StatusOr<uint64_t> Compaction::CompactBatch(SteadyTime now) {
   }
   RETURN_IF_ERROR(status);
   return bytes + kFileCostBytes;
-}
-
-absl::StatusOr<uint64_t> Compaction::ConvertBatch(SteadyTime now) {
-  const PackingOptions& options = store_.options_.packing;
-  {
-    absl::MutexLock lock(&store_.mu_);
-    if (conversion_.scan != store_.scans_) {
-      conversion_ = Conversion();
-      conversion_.scan = store_.scans_;
-      conversion_.files = store_.index_.file_count();
-      conversion_.finished = options.chunk_bytes_max == 0 || conversion_.files == 0;
-      conversion_.next_log = now;
-    }
-  }
-  if (conversion_.finished) return 0;
-  const std::vector<ChunkIndex::Chunk> page =
-      store_.ListChunks(conversion_.after, kExaminedPerStepMax);
-  std::vector<ChunkIndex::Chunk> batch;
-  uint64_t cost = 0;
-  Conversion next = conversion_;
-  for (const ChunkIndex::Chunk& chunk : page) {
-    if (cost >= 2 * BatchBytes(options)) break;
-    next.after = chunk.handle;
-    if (chunk.place.packed()) continue;
-    ++next.examined;
-    if (chunk.facts.length_bytes > std::min(options.chunk_bytes_max, kPackedChunkBytesMax))
-      continue;
-    batch.push_back(chunk);
-    cost += chunk.facts.length_bytes + kFileCostBytes;
-  }
-  ASSIGN_OR_RETURN(const size_t moved, MoveChunks(batch));
-  conversion_ = next;
-  conversion_.converted += moved;
-  conversion_.finished = page.empty();
-  if (conversion_.converted > 0 && (conversion_.finished || now >= conversion_.next_log)) {
-    conversion_.next_log = now + kProgressInterval;
-    // A warning, because ballastd shows nothing less by default.
-    LogWarning(conversion_.finished ? "compaction.converted" : "compaction.converting",
-               {{"folder", store_.options_.folder},
-                {"converted", conversion_.converted},
-                {"examined", std::min(conversion_.examined, conversion_.files)},
-                {"files", conversion_.files}});
-  }
-  return cost + kFileCostBytes;
 }
 
 absl::StatusOr<size_t> Compaction::MoveChunks(const std::vector<ChunkIndex::Chunk>& chunks) {

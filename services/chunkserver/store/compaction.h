@@ -14,10 +14,11 @@
 #include "common/env/disk_reserve.h"
 #include "services/chunkserver/core/compaction_plan.h"
 #include "services/chunkserver/store/chunk_store.h"
+#include "services/chunkserver/store/migrations.h"
 
 namespace ballast::chunkserver {
 
-// Frees the space of deleted packed chunks, and converts small chunk files into packed chunks.
+// Frees the space of deleted packed chunks, and runs the steps of migrations.h in between.
 //
 // A step copies a batch of chunks to the active container, syncs it, reads the copies back from the
 // device, switches the index to them and durably discards the originals. A container without live
@@ -46,22 +47,12 @@ class Compaction {
     SteadyTime until;
     absl::Duration pause;
   };
-  struct Conversion {
-    uint64_t scan = 0;  // of the store; each scan starts a new pass
-    bool finished = false;
-    ChunkHandle after{0};
-    uint64_t files = 0;
-    uint64_t examined = 0;
-    uint64_t converted = 0;
-    SteadyTime next_log;
-  };
 
   absl::StatusOr<uint64_t> Work(SteadyTime now);
   absl::Status ChooseContainer(SteadyTime now);
   void PostponeShrinking(std::vector<ContainerUsage>& containers, SteadyTime now);
   absl::Status QueueRecords(uint32_t number);
   absl::StatusOr<uint64_t> CompactBatch(SteadyTime now);
-  absl::StatusOr<uint64_t> ConvertBatch(SteadyTime now);
   void Postpone(uint32_t number, SteadyTime now);
   // Returns how many of the chunks were moved.
   absl::StatusOr<size_t> MoveChunks(const std::vector<ChunkIndex::Chunk>& chunks);
@@ -82,7 +73,7 @@ class Compaction {
   std::vector<ContainerUsage> sample_;
   SteadyTime sampled_at_;
   std::set<uint32_t> shrinking_;  // between the last two samples
-  Conversion conversion_;
+  SmallFileMigration migration_{store_};
 };
 
 }  // namespace ballast::chunkserver

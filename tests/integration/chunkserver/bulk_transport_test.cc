@@ -380,7 +380,6 @@ TEST_F(BulkTransportTest, StalledUploadsDoNotMakeAServerRefuseOthers) {
 TEST_F(BulkTransportTest, AChunkGetsAFileIfThereIsNoMemoryToPackIt) {
   SetProcessMemoryBytes(1);
   TestDataServer disk(PosixFileSystem(), 0, {.chunk_bytes_max = MiB(4)});
-  disk.store().AllowLargeRecords();
   const auto is_stored_as_file = [&](uint64_t sequence) {
     ExpectRoundTrip(sequence, disk.location());
     return std::filesystem::exists(disk.store().layout().ChunkFile(HandleOf(sequence)));

@@ -306,18 +306,13 @@ TEST(LargeRecordTest, ADamagedBlockLeavesTheOthersReadable) {
   EXPECT_TRUE(absl::IsDataLoss(disk.store->ReadBlocks(**chunk, 2, 1, block.data()).status()));
 }
 
-TEST(LargeRecordTest, TheDirectoryKeepsItsFormatUntilTheyAreAllowed) {
+TEST(LargeRecordTest, TheFirstOneRaisesTheFormatOfTheDirectory) {
   IndexedStore disk;
-  disk.options.packing.defers_large_records = true;
   ASSERT_OK(disk.Resume());
-  for (const uint64_t n : {1, 2}) ASSERT_OK(disk.Put(n, KiB(70)));
   ASSERT_OK(disk.Put(3, KiB(64)));
-  ASSERT_OK(disk.Compact());
-  EXPECT_EQ(disk.FilesIn("chunks").size(), 2u);
   EXPECT_THAT(*ReadFile(disk.fs, "/cs/identity"), ::testing::HasSubstr("format 2"));
-  disk.store->AllowLargeRecords();
   ASSERT_OK(disk.Put(4, KiB(70)));
-  EXPECT_EQ(disk.FilesIn("chunks").size(), 2u);
+  EXPECT_EQ(disk.FilesIn("chunks").size(), 0u);
   EXPECT_THAT(*ReadFile(disk.fs, "/cs/identity"), ::testing::HasSubstr("format 3"));
   disk.ExpectExactly();
 }
