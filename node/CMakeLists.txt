@@ -26,7 +26,7 @@ if(BALLAST_GRPC)
     process/health_metrics.cc minio/configuration.cc minio/defaults.cc process/node_metrics.cc disks/return_watch.cc disks/survivor_state.cc
     minio/activity.cc minio/conversion.cc minio/settings.cc minio/skipped.cc minio/root_access.cc minio/root_key.cc start/start_record.cc
     minio/file_service.cc minio/host_options.cc minio/machines.cc minio/remote_disks.cc minio/safety.cc minio/space.cc minio/verdicts.cc
-    minio/check.cc minio/conversion_endpoint.cc minio/conversion_flags.cc minio/preparation.cc metadata/metadata_meter.cc start/old_copy.cc start/earlier_state.cc
+    minio/check.cc minio/conversion_endpoint.cc minio/conversion_flags.cc minio/preparation.cc metadata/metadata_meter.cc start/migrations.cc start/old_copy.cc start/earlier_state.cc
     DEPS apply_provision node_minio_hosts disk_conversion node_minio_variables node_port_rotation s3_openid_settings
          backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
          node_hold_keeper common_metrics_exporter)

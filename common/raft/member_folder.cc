@@ -18,6 +18,7 @@
 #include "common/env/directory_replacement.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "common/types/migrations.h"
 
 namespace ballast {
 namespace {
@@ -165,6 +166,8 @@ absl::Status RaiseFormat(FileSystem& fs, const std::string& folder, uint32_t for
   if (identity.format >= format) {
     return fs.SyncDir(folder);  // an earlier call may have been interrupted after its rename
   }
+  if (identity.format == kMemberFormatLegacy)
+    LogMigrationRunning(MigrationId::kMemberFormat, folder);
   identity.format = format;
   return WriteFileAtomically(fs, IdentityPath(folder), Encode(identity));
 }

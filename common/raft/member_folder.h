@@ -83,7 +83,7 @@ absl::StatusOr<MemberIdentity> DecodeMemberIdentity(const std::string& path,
 // Reads and parses a directory's identity without taking its lock.
 absl::StatusOr<MemberIdentity> ReadMemberIdentity(FileSystem& fs, const std::string& folder);
 
-// Gives a directory of the legacy format the current one, so that releases without feature levels refuse it.
+// MigrationId::kMemberFormat: gives a directory of the legacy format the current one.
 // Idempotent, atomic and durable on return. Takes no lock: the
 // caller excludes other writers of the identity. Errors: DecodeMemberIdentity's and the disk's.
 absl::Status MarkCurrentFormat(FileSystem& fs, const std::string& folder);

@@ -23,6 +23,7 @@ enum class MigrationId : uint32_t {
   kSkippedDataRecord = 7,
   kStoredEvents = 8,
   kSharedRules = 9,
+  kMemberFormat = 10,
 };
 
 enum class MigrationRunner {
@@ -57,6 +58,8 @@ inline constexpr Migration kMigrations[] = {
      "queued events move from memory into the database"},
     {MigrationId::kSharedRules, MigrationRunner::kLeader, "levels 3 to 12",
      "bucket rules are stored once for a group"},
+    {MigrationId::kMemberFormat, MigrationRunner::kLocalFiles, "member format 1",
+     "the directory of a master or controller gets format 3"},
 };
 
 // Those of one runner, in the order in which it runs them.

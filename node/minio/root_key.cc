@@ -1,27 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/minio/root_key.h"
 
-#include <sys/stat.h>
-
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/algorithm/container.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "absl/time/time.h"
 #include "client/admin/records.h"
 #include "client/admin/sealing_keys.h"
 #include "common/base/status_macros.h"
-#include "common/env/file_system.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
+#include "common/types/migrations.h"
 #include "node/membership/enrollment.h"
+#include "node/start/migrations.h"
 #include "node/start/start_record.h"
 
 namespace ballast::standalone {
@@ -38,39 +35,9 @@ constexpr char kRootsToRemove[] = "remove";
 constexpr char kRootToDisable[] = "disable";
 
 constexpr int kRootKeyAttemptsMax = 32;
-// From formatting the disks to creating the first key.
-constexpr absl::Duration kFirstStartMax = absl::Seconds(30);
-constexpr size_t kGeneratedIdLength = 20;
 
 bool IsConflict(const absl::Status& status) {
   return ReasonOf(status) == v1::REASON_GENERATION_MISMATCH;
-}
-
-bool IsUnrestricted(const client::AccessKey& key) {
-  return key.user.empty() && !key.read_only && key.buckets.empty() && key.policy.empty() &&
-         key.expires_unix_ms == 0;
-}
-
-bool LooksGenerated(const std::string& id) {
-  return id.size() == kGeneratedIdLength && absl::c_all_of(id, [](char c) {
-           return absl::ascii_isupper(c) || (c >= '2' && c <= '7');
-         });
-}
-
-// The key that the store's first start created; null if it was removed, or if that is not known.
-const client::AccessKey* FindFirstKey(const std::vector<client::AccessKey>& keys,
-                                      const std::vector<std::string>& disks) {
-  const auto oldest = absl::c_min_element(keys, [](const auto& one, const auto& other) {
-    return one.created_unix_ms < other.created_unix_ms;
-  });
-  if (oldest == keys.end() || !IsUnrestricted(*oldest)) return nullptr;
-  const absl::Time created = absl::FromUnixMillis(static_cast<int64_t>(oldest->created_unix_ms));
-  const auto was_formatted_then = [created](const std::string& disk) {
-    struct stat info = {};
-    return stat(JoinPath(disk, "chunkserver/identity").c_str(), &info) == 0 &&
-           absl::AbsDuration(created - absl::TimeFromTimespec(info.st_mtim)) <= kFirstStartMax;
-  };
-  return absl::c_any_of(disks, was_formatted_then) ? &*oldest : nullptr;
 }
 
 ProvisionedKey RootNotApplied(absl::string_view why) {
@@ -168,21 +135,12 @@ class RootKeyAttempt {
     return Keep();
   }
 
-  // Earlier releases did not record where a key came from. If their first key is gone, it may have
-  // been this one, which then stays removed. One that was probably the root key is only disabled.
   absl::StatusOr<ProvisionedKey> Infer(const std::vector<std::string>& disks) {
     ASSIGN_OR_RETURN(const std::vector<client::AccessKey> stored, keys_.List());
-    const auto renamed = absl::c_find_if(stored, [this](const client::AccessKey& key) {
-      return IsUnrestricted(key) && key.secret == root_.secret;
-    });
-    const client::AccessKey* const first = FindFirstKey(stored, disks);
-    if (first != nullptr && (!LooksGenerated(first->id) || first->secret == root_.secret)) {
-      record_.fields[kRootToDisable] = first->id;
-    } else if (first == nullptr && renamed != stored.end()) {
-      record_.fields[kRootToDisable] = renamed->id;
-    } else if (first == nullptr && !stored.empty()) {
-      return Keep();
-    }
+    const std::optional<std::string> previous = InferPreviousRootKey(stored, root_, disks);
+    if (!previous.has_value()) return Keep();
+    if (!stored.empty()) LogMigrationRunning(MigrationId::kRootKeyRecord);
+    if (!previous->empty()) record_.fields[kRootToDisable] = *previous;
     return Change();
   }
 

@@ -182,14 +182,12 @@ absl::StatusOr<bool> SkippedDataWatch::Update() {
 }
 
 absl::Status SkippedDataWatch::Survey() {
-  if (!survey_.has_value()) {
+  if (!migration_.has_surveyed()) {
     publish_(NodeReport{
         .code = v1::Finding::CODE_CONVERSION_INCOMPLETE,
         .text = "keep MinIO's files: they are being checked for data that was not converted"});
-    survey_ = s3::importer::SurveyAsVersion1(disks_, stop_);
   }
-  RETURN_IF_ERROR(survey_->status());
-  return RecordSkippedData(client_, SkipOrigin::kSurvey, (*survey_)->skipped);
+  return migration_.Run(client_, disks_, stop_);
 }
 
 absl::Status SkippedDataWatch::DropImported(StartRecord& record) {

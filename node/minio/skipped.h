@@ -11,6 +11,7 @@
 #include "client/public/cancellation.h"
 #include "common/env/periodic_job.h"
 #include "common/types/node_storage.h"
+#include "node/start/migrations.h"
 #include "node/start/start_record.h"
 #include "tools/import/disk_conversion.h"
 
@@ -55,7 +56,7 @@ class SkippedDataWatch {
   const s3::importer::MinioDisks disks_;
   const Publish publish_;
   // Only for the thread:
-  std::optional<absl::StatusOr<s3::importer::DiskSurvey>> survey_;
+  SkippedDataMigration migration_;
   std::string checked_until_;  // a field of the record
 
   client::Cancellation stop_;
