@@ -5,16 +5,13 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/str_cat.h"
 #include "client/admin/cluster_nodes.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/patience.h"
-#include "common/rpc/server_call.h"
 #include "common/types/master_groups.h"
 #include "common/types/node_addresses.h"
-#include "protos/master_service.pb.h"
 
 namespace ballast::standalone {
 namespace {
@@ -98,20 +95,6 @@ uint64_t GroupDriver::LeaderlessMs(const GroupsView& view) {
   return static_cast<uint64_t>(absl::ToInt64Milliseconds(now - leaderless_since_));
 }
 
-absl::Status GroupDriver::CheckRelease(const v1::Node& node) {
-  if (upgraded_.contains(node.node_id())) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto master,
-                   CallServer<v1::GetGroupStatusResponse>(
-                       *channels_.Get(WithPortOffset(node.address(), kMasterPortOffset)),
-                       controller_.cluster_id(), v1::GetGroupStatusRequest(), GroupCallLimit()));
-  if (master.feature_level_supported() < kMasterGroupsLevel) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "no further group of masters is formed until ", node.name(), " has been upgraded"));
-  }
-  upgraded_.insert(node.node_id());
-  return absl::OkStatus();
-}
-
 absl::StatusOr<bool> GroupDriver::Step(GroupsView view) {
   if (view.cluster.layout().groups().empty() && view.alive.size() < 2 * kSeatsPerGroup) {
     return false;
@@ -126,8 +109,7 @@ absl::StatusOr<bool> GroupDriver::Step(GroupsView view) {
   }
   view.fixed = fixed_;
   view.leaderless_ms = LeaderlessMs(view);
-  const auto check_release = [this](const v1::Node& node) { return CheckRelease(node); };
-  ASSIGN_OR_RETURN(const std::optional<GroupStep> step, PlanGroupStep(view, check_release));
+  const std::optional<GroupStep> step = PlanGroupStep(view);
   if (!step.has_value()) return false;
   RETURN_IF_ERROR(Submit(controller_, *step));
   LogInfo(EventOf(step->kind), {{"group", step->subject.group},

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -33,7 +32,6 @@ class GroupDriver {
 
  private:
   uint64_t LeaderlessMs(const GroupsView& view);
-  absl::Status CheckRelease(const v1::Node& node);
 
   ShardctlClient& controller_;
   ChannelPool& channels_;
@@ -43,7 +41,6 @@ class GroupDriver {
   uint32_t leaderless_group_ = 0;
   SteadyTime leaderless_since_;
   SteadyTime last_step_;
-  std::set<uint32_t> upgraded_;  // nodes whose release can change its group
 };
 
 }  // namespace ballast::standalone

@@ -10,7 +10,6 @@
 #include "absl/functional/function_ref.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/group_count.h"
-#include "common/base/status_macros.h"
 #include "common/types/master_groups.h"
 
 namespace ballast::standalone {
@@ -23,11 +22,11 @@ class GroupPlanner {
  public:
   using Step = std::optional<GroupStep>;
 
-  GroupPlanner(const GroupsView& view, const std::set<uint32_t>& unfit)
+  explicit GroupPlanner(const GroupsView& view)
       : view_(view),
         layout_(view.cluster.layout()),
         count_(client::CountGroups(view.cluster, view.shards, view.fixed)),
-        seats_(view, count_.seats_per_zone, unfit) {
+        seats_(view, count_.seats_per_zone) {
     for (const Group& group : layout_.groups()) {
       if (group.state() != Layout::STATE_SERVING) forming_ = &group;
     }
@@ -277,24 +276,7 @@ class GroupPlanner {
 
 }  // namespace
 
-// Only the nodes that matter are checked, since a check may wait for a timeout.
-absl::StatusOr<std::optional<GroupStep>> PlanGroupStep(const GroupsView& view,
-                                                       ReleaseCheck check_release) {
-  using Kind = GroupStep::Kind;
-  std::set<uint32_t> unfit;
-  std::optional<GroupStep> step = GroupPlanner(view, unfit).Plan();
-  while (step.has_value() && step->kind == Kind::kSeat && step->subject.node != 0 &&
-         !check_release(*client::FindNode(view.cluster, step->subject.node)).ok()) {
-    unfit.insert(step->subject.node);
-    step = GroupPlanner(view, unfit).Plan();
-  }
-  if (step.has_value() && (step->kind == Kind::kRecordSeats || step->kind == Kind::kFound)) {
-    for (const v1::Node& node : view.cluster.nodes()) {
-      if (view.alive.contains(node.node_id())) RETURN_IF_ERROR(check_release(node));
-    }
-  }
-  return step;
-}
+std::optional<GroupStep> PlanGroupStep(const GroupsView& view) { return GroupPlanner(view).Plan(); }
 
 bool HoldsMetadata(const GroupsView& view, uint32_t node_id) {
   const v1::GroupLayout& layout = view.cluster.layout();

@@ -6,9 +6,6 @@
 #include <variant>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "node/cluster/seat_plan.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/master_status.pb.h"
@@ -45,15 +42,8 @@ struct GroupStep {
   std::variant<v1::SetGroupLayoutRequest, v1::JoinRequest, v1::LeaveRequest> request;
 };
 
-// OK if the live node is known to run a release that can change its group. A feature level says
-// nothing about the nodes that are no member of a group.
-using ReleaseCheck = absl::FunctionRef<absl::Status(const v1::Node&)>;
-
 // The members of the groups follow their seats by PlanMemberChange.
-//
-// A node that fails the check gets no seat. If a group is to be formed, its error is returned.
-absl::StatusOr<std::optional<GroupStep>> PlanGroupStep(const GroupsView& view,
-                                                       ReleaseCheck check_release);
+std::optional<GroupStep> PlanGroupStep(const GroupsView& view);
 
 // With several groups, the controllers' leader gives way if its machine also leads masters. Returns the
 // voters that could take over; none: it stays. `controllers` is that leader's report.

@@ -19,7 +19,7 @@ namespace ballast::standalone {
 
 // This ballastd's part in its cluster, as periodic jobs. In a secured cluster it announces the
 // node and follows changes of its address and zone. While the local controller leads, it also runs
-// the supervisor and encrypts access keys that older clients have stored. If another machine has taken
+// the supervisor and encrypts access keys that are stored in plain text. If another machine has taken
 // the node's entry, it restarts the process, whose start decides between the two (clone_check.h).
 //
 // Everything passed in outlives it.

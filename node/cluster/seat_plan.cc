@@ -28,10 +28,9 @@ bool HasVacancy(const v1::GroupLayout::Group& group) {
 
 }  // namespace
 
-SeatPlanner::SeatPlanner(const GroupsView& view, size_t seats_per_zone,
-                         const std::set<uint32_t>& unfit)
-    : view_(view), seats_per_zone_(seats_per_zone), unfit_(unfit) {
-  std::set<uint32_t> taken = unfit;
+SeatPlanner::SeatPlanner(const GroupsView& view, size_t seats_per_zone)
+    : view_(view), seats_per_zone_(seats_per_zone) {
+  std::set<uint32_t> taken;
   for (const Group& group : view.cluster.layout().groups()) {
     taken.insert(group.seats().begin(), group.seats().end());
     if (const v1::GetMembersResponse* const leader = LeaderOf(group)) {
@@ -157,7 +156,7 @@ std::optional<SeatChange> SeatPlanner::Fill(const Need& need, size_t seats_per_z
     for (const uint32_t node_id : spares) consider(node_id, false, spares.size());
   }
   for (const v1::GroupMember& member : LeaderOf(*need.group)->members()) {
-    if (member.responds() && IsActive(member.node_id()) && !unfit_.contains(member.node_id()) &&
+    if (member.responds() && IsActive(member.node_id()) &&
         client::FindSeat(view_.cluster.layout(), member.node_id()) == nullptr) {
       consider(member.node_id(), true, 0);
     }

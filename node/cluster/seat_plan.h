@@ -42,8 +42,7 @@ class SeatPlanner {
  public:
   using Group = v1::GroupLayout::Group;
 
-  // The machines in `unfit` get no seat.
-  SeatPlanner(const GroupsView& view, size_t seats_per_zone, const std::set<uint32_t>& unfit);
+  SeatPlanner(const GroupsView& view, size_t seats_per_zone);
 
   // For a seat whose machine has failed or that a serving group lacks; in a crowded zone if there is
   // no other.
@@ -80,7 +79,6 @@ class SeatPlanner {
 
   const GroupsView& view_;
   const size_t seats_per_zone_;
-  const std::set<uint32_t>& unfit_;
   std::map<uint32_t, const v1::Node*> nodes_;
   std::vector<const Group*> groups_;                     // that are founded and have a leader
   std::map<std::string, std::vector<uint32_t>> spares_;  // by zone; none is empty

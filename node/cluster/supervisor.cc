@@ -66,7 +66,6 @@ Supervisor::Supervisor(client::Client& client, uint32_t own_node_id, bool adapts
 
 absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
   if (RealClock().SteadyNow() < rests_until_) return false;
-  own_address_ = own_address;
   ShardctlClient& controller = client_.controller();
   ASSIGN_OR_RETURN(const auto controllers, controllers_.Members({own_address}));
   // Fails while the configuration has only a previous address, which a change below corrects.
@@ -243,10 +242,7 @@ absl::Status Supervisor::SetServerState(const v1::Node& node, const std::string&
   request.set_server_id(server_id);
   request.set_state(state);
   request.set_expected_node_id(node.node_id());
-  // Never to another leader, which may run an older release and ignore the condition.
-  return CallServer<v1::SetServerStateResponse>(
-             *channels_.Get(own_address_), controller.cluster_id(), request, SupervisorCallLimit())
-      .status();
+  return controller.Call<v1::SetServerStateResponse>(request, SupervisorCallLimit()).status();
 }
 
 }  // namespace ballast::standalone

@@ -36,7 +36,7 @@ class Supervisor {
   // `is_needed`: its disks still hold metadata or keys that count.
   absl::StatusOr<bool> AdvanceRemoval(const v1::Node& node, const v1::ListServersResponse& servers,
                                       bool is_needed, bool shards_migrate);
-  // Has the node finish its requests. True once it has, or if it is down or of an older release.
+  // Has the node finish its requests. True once it has, or if it is down.
   bool DrainClients(const v1::Node& node);
   // VERSION_MISMATCH: the server no longer belongs to the node.
   absl::Status SetServerState(const v1::Node& node, const std::string& server_id,
@@ -46,7 +46,6 @@ class Supervisor {
   const uint32_t own_node_id_;
   const bool adapts_replicas_;
   const std::function<void(uint32_t)> hand_over_;
-  std::string own_address_;  // of this process's controller, as of the current step
   ChannelPool channels_;
   client::GroupLeader controllers_;
   GroupDriver masters_;

@@ -45,7 +45,7 @@ class SurvivorState {
   // Makes the next Refresh read from the devices.
   void DropCaches();
 
-  // Sets `lacks`, and reports metadata that does not count as still syncing, which older clients understand.
+  // Sets `lacks`, and reports metadata that does not count as still syncing.
   void Describe(NodeDisk& disk) const;
   // Keeps the metadata off disks that lack something.
   void Restrict(mirror::Goal& goal) const;

@@ -89,11 +89,7 @@ std::unique_ptr<PeriodicJob> EndEarlierSessions(Store& store, bool is_copy,
     notes.push_back(client::FindingLine(finding));
   }
   if (ended.ok()) {
-    notes.emplace_back(
-        client::CheckSessionsCanEnd(store.client()).ok()
-            ? "all temporary sessions and console logins have ended"
-            : "temporary sessions and console logins have ended on upgraded machines; one that "
-              "runs an older release accepts them until it is upgraded or stopped");
+    notes.emplace_back("all temporary sessions and console logins have ended");
     return nullptr;
   }
   notes.push_back(absl::StrCat("temporary sessions were NOT ended yet; the store keeps trying: ",

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/compression.h"
 #include "client/admin/protection.h"
-#include "client/public/cancellation.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/error.h"
@@ -20,13 +19,7 @@ absl::Status ApplyErasure(client::Client& client, const std::string& erasure) {
   ASSIGN_OR_RETURN(const auto known, client.controller().Watch(v1::WatchRequest()));
   ASSIGN_OR_RETURN(const v1::UpdateSettingsRequest request,
                    client::PlanProtection(known.registry().settings(), protection, std::nullopt));
-  // A controller that has just started raises its feature level a moment later.
-  absl::Status status = client::UpdateProtection(client, request);
-  for (int tries = 0; tries < 100 && ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET; ++tries) {
-    client::RealPacer().Wait(absl::Milliseconds(50), nullptr);
-    status = client::UpdateProtection(client, request);
-  }
-  return status;
+  return client::UpdateProtection(client, request);
 }
 
 }  // namespace
@@ -59,13 +52,9 @@ absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const SettingFlag
   if (adapts || !flags.erasure.empty()) {
     RETURN_IF_ERROR(ApplyErasure(client, flags.erasure.empty() ? "compact" : flags.erasure));
   }
-  const absl::Status status = flags.compression.empty()
-                                  ? client::CompressIfNew(client)
-                                  : client::SetCompression(client, flags.compression == "on");
-  if (!status.ok()) {
-    if (ReasonOf(status) != v1::REASON_NOT_SUPPORTED_YET) return status;
-    if (!absl::c_linear_search(notes, status.message())) notes.emplace_back(status.message());
-  }
+  RETURN_IF_ERROR(flags.compression.empty()
+                      ? client::CompressIfNew(client)
+                      : client::SetCompression(client, flags.compression == "on"));
   ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
   return known.registry().settings().default_replicas();
 }

@@ -168,9 +168,6 @@ class LogCalls {
                        });
   }
 
-  // Requires: called by a Decision.
-  FeatureLevel feature_level() const { return log_->state().feature_level; }
-
   // Answers how this member is, leader or not.
   grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context,
                                      v1::GetControllerStatusResponse* response) {

@@ -78,15 +78,10 @@ grpc::ServerUnaryReactor* ShardctlService::RegisterChunkServer(
 grpc::ServerUnaryReactor* ShardctlService::SetServerState(grpc::CallbackServerContext* context,
                                                           const v1::SetServerStateRequest* request,
                                                           v1::SetServerStateResponse* response) {
-  const auto fill = [this, response, server_id = request->server_id()](const log::Result&) {
-    *response->mutable_server() = ToWire(*machine_.FindServer(server_id));
-  };
-  if (request->expected_node_id() == 0) return calls_.Mutate(context, *request, fill);
-  const auto decide = [this, request]() -> absl::StatusOr<std::optional<log::Command>> {
-    ASSIGN_OR_RETURN(log::Command command, machine_.PlanSetState(*request, calls_.feature_level()));
-    return std::optional<log::Command>(std::move(command));
-  };
-  return calls_.Decide(context, decide, fill);
+  return calls_.Mutate(context, *request,
+                       [this, response, server_id = request->server_id()](const log::Result&) {
+                         *response->mutable_server() = ToWire(*machine_.FindServer(server_id));
+                       });
 }
 
 grpc::ServerUnaryReactor* ShardctlService::UpdateSettings(grpc::CallbackServerContext* context,

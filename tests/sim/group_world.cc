@@ -254,8 +254,7 @@ void GroupWorld::RunSupervisor() {
   }
   if (changed) return;
   const GroupsView view{cluster_, shards, alive, leaders, fixed, now_ms_ - led_ms_};
-  const auto is_upgraded = [](const v1::Node&) { return absl::OkStatus(); };
-  if (const auto step = PlanGroupStep(view, is_upgraded).value()) {
+  if (const auto step = PlanGroupStep(view)) {
     Send([this, step] { Apply(*step); });
     return;
   }

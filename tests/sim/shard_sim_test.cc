@@ -69,7 +69,7 @@ TEST(ShardSimTest, ShardsWaitForTheFeatureLevelOfTheirReceiver) {
   for (uint64_t seed = 1; seed <= Scaled(2, 5); ++seed) {
     SCOPED_TRACE(seed);
     ShardCluster cluster(seed, {.groups = 2});
-    cluster.SetFeatureLevel(1, 0);
+    cluster.SetFeatureLevel(1, kFeatureLevelSupported - 1);
     EXPECT_FALSE(cluster.CrashAt(master::mlog::Command::kReceiveShard, 1, absl::Seconds(1)));
     cluster.RunFaults(absl::Seconds(10));
     EXPECT_EQ(cluster.moves(), 0u);

@@ -124,10 +124,4 @@ std::set<uint64_t> ConvertedChunks::Find(const master::Shard& shard,
   return converted;
 }
 
-std::set<uint64_t> FindConvertedChunks(FileSystem& fs, const DiskSurvey& survey,
-                                       const master::Shard& shard,
-                                       const std::map<uint64_t, master::LostChunk>& lost) {
-  return ConvertedChunks(fs, survey).Find(shard, lost);
-}
-
 }  // namespace ballast::backup

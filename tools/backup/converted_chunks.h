@@ -43,9 +43,4 @@ class ConvertedChunks {
   std::optional<std::map<ShardId, std::vector<Packed>>> packed_;
 };
 
-// The same for a single shard.
-std::set<uint64_t> FindConvertedChunks(FileSystem& fs, const DiskSurvey& survey,
-                                       const master::Shard& shard,
-                                       const std::map<uint64_t, master::LostChunk>& lost);
-
 }  // namespace ballast::backup

@@ -97,8 +97,7 @@ std::string MissingText(const std::set<std::string>& keys, absl::string_view adv
 
 std::string RevivedAccessText(const RestoreReport& report) {
   return absl::StrCat(
-      "all temporary sessions and console logins have ended, except on an "
-      "s3gateway that is not upgraded yet\nthe backup has ",
+      "all temporary sessions and console logins have ended\nthe backup has ",
       Counted(report.access_keys.size(), "access key"), report.access_keys.empty() ? "\n" : ":\n",
       FirstKeysText(report.access_keys), kRevivedAccessWarning,
       "\nthe store sends no replicas and no events until you run '", kConfirmCopyCommand, "'\n");

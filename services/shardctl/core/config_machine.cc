@@ -213,17 +213,6 @@ absl::Status ConfigMachine::CheckOwner(const Command::SetState& set) const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<log::Command> ConfigMachine::PlanSetState(const v1::SetServerStateRequest& request,
-                                                         FeatureLevel level) const {
-  ASSIGN_OR_RETURN(Command command, CommandOf(request));
-  ASSIGN_OR_RETURN(const FeatureLevel required, RequiredLevel(command.SerializeAsString()));
-  if (required > level) {
-    RETURN_IF_ERROR(CheckOwner(command.set_state()));
-    command.mutable_set_state()->clear_expected_node_id();
-  }
-  return command;
-}
-
 absl::Status ConfigMachine::ApplySetState(const Command::SetState& set) {
   RETURN_IF_ERROR(ValidateServerState(set.state()));
   const auto known = index_of_.find(set.server_id());

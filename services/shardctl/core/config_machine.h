@@ -65,12 +65,6 @@ class ConfigMachine final : public StateMachine {
   // Null if it never registered.
   const v1::shardctl_log::Server* FindServer(absl::string_view server_id) const;
 
-  // The command for a log at `level`. Where that cannot hold the request's condition, it is checked now.
-  // The command may then follow a takeover that is still in flight, but it precedes whatever the new
-  // owner requests after the takeover. Requires: this is the leader, and it proposes the command at once.
-  absl::StatusOr<v1::shardctl_log::Command> PlanSetState(const v1::SetServerStateRequest& request,
-                                                         FeatureLevel level) const;
-
  private:
   using Command = v1::shardctl_log::Command;
 

@@ -284,8 +284,7 @@ TEST(MasterDiscardTest, ShardsAreKeptIfTheControllerHasForgottenThatTheirGroupJo
 }
 
 // Every machine runs, in one zone, and those in `old` have an older release.
-absl::StatusOr<std::optional<GroupStep>> PlanWithOld(const GroupedCluster& state,
-                                                     const std::set<uint32_t>& old) {
+std::optional<GroupStep> PlanStepOf(const GroupedCluster& state) {
   std::set<uint32_t> alive;
   for (const v1::Node& node : state.cluster.nodes()) {
     if (node.state() == v1::NODE_STATE_ACTIVE) alive.insert(node.node_id());
@@ -297,27 +296,18 @@ absl::StatusOr<std::optional<GroupStep>> PlanWithOld(const GroupedCluster& state
     leader = MembersOfNode(last, group.group_id(), {last - 4, last - 3, last - 2, last - 1, last});
     for (v1::GroupMember& member : *leader.mutable_members()) member.set_responds(true);
   }
-  return PlanGroupStep({state.cluster, state.shards, alive, leaders}, [&](const v1::Node& node) {
-    return old.contains(node.node_id()) ? absl::UnavailableError("unknown release")
-                                        : absl::OkStatus();
-  });
+  return PlanGroupStep({state.cluster, state.shards, alive, leaders});
 }
 
-TEST(OlderReleaseTest, NoGroupIsFormedUntilEveryLiveMachineIsKnownToBeUpgraded) {
-  for (const uint32_t groups : {1U, 2U}) {
-    const GroupedCluster state({18}, groups, 5);
-    EXPECT_TRUE(absl::IsUnavailable(PlanWithOld(state, {18}).status()));
-    EXPECT_EQ(PlanWithOld(state, {}).value().value().kind,
-              groups == 1 ? GroupStep::Kind::kRecordSeats : GroupStep::Kind::kFound);
-  }
+TEST(GroupStepTest, TheSeatsOfTheFirstGroupAreRecordedBeforeAnotherIsFounded) {
+  EXPECT_EQ(PlanStepOf(GroupedCluster({18}, 1, 5)).value().kind, GroupStep::Kind::kRecordSeats);
+  EXPECT_EQ(PlanStepOf(GroupedCluster({18}, 2, 5)).value().kind, GroupStep::Kind::kFound);
 }
 
-TEST(OlderReleaseTest, AMachineWithAnOlderReleaseGetsNoSeat) {
+TEST(GroupStepTest, ASpareGetsTheSeatOfALeavingMachine) {
   GroupedCluster state({13}, 2, 5);
   state.cluster.mutable_nodes(5)->set_state(v1::NODE_STATE_LEAVING);
-  EXPECT_EQ(PlanWithOld(state, {}).value().value().subject.node, 11U);
-  EXPECT_EQ(PlanWithOld(state, {11, 12}).value().value().subject.node, 13U);
-  EXPECT_FALSE(PlanWithOld(state, {11, 12, 13}).value().has_value());
+  EXPECT_EQ(PlanStepOf(state).value().subject.node, 11U);
 }
 
 // The controllers are the nodes 4 to 8, and so have members in the groups 1 and 2.

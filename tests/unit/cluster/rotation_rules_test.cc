@@ -9,7 +9,6 @@
 #include "gtest/gtest.h"
 #include "services/shardctl/core/command.h"
 #include "services/shardctl/core/config_machine.h"
-#include "services/shardctl/core/log_schema.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::shardctl {
@@ -102,14 +101,11 @@ class RotationRulesTest : public ::testing::Test {
   std::string current_id_ = "k";  // each rotation appends a prime
 };
 
-TEST_F(RotationRulesTest, NeedsASecuredClusterAndFeatureLevel10) {
+TEST_F(RotationRulesTest, NeedsASecuredCluster) {
   record_.set_mode(v1::SECURITY_MODE_ENCRYPTING);
   EXPECT_FALSE(BeginRotation(record_, "first").ok());
   record_.set_mode(v1::SECURITY_MODE_ENFORCED);
   GoTo(v1::ROTATION_PHASE_PREPARING);
-  v1::shardctl_log::Command command;
-  *command.mutable_put_cluster() = record_;
-  EXPECT_EQ(LogSchema().RequiredLevel(command.SerializeAsString()).value_or(0), 10);
 }
 
 TEST_F(RotationRulesTest, WaitsForEveryUnrevokedServerToReportThisPhaseOfThisRotation) {

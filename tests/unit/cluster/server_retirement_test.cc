@@ -3,13 +3,10 @@
 #include <deque>
 #include <string>
 
-#include "common/types/error.h"
-#include "common/types/feature_level.h"
 #include "gtest/gtest.h"
 #include "protos/cluster_service.pb.h"
 #include "services/shardctl/core/command.h"
 #include "services/shardctl/core/config_machine.h"
-#include "tests/support/status_matchers.h"
 
 namespace ballast::standalone {
 namespace {
@@ -22,7 +19,7 @@ class RejoinRace {
   // The takeover is proposed and applied, and then the activation.
   static constexpr int kSteps = 4;
 
-  explicit RejoinRace(FeatureLevel level) : level_(level) {
+  RejoinRace() {
     v1::RegisterChunkServerRequest server;
     server.set_server_id(kRetiredServer);
     server.set_address("host:7402");
@@ -34,12 +31,10 @@ class RejoinRace {
   }
 
   // The supervisor's only call. It may crash at any time afterwards.
-  absl::Status Retire(v1::ServerState state) {
+  void Retire(v1::ServerState state) {
     v1::SetServerStateRequest request = RequestFor(state);
     request.set_expected_node_id(1);
-    const auto command = machine_.PlanSetState(request, level_);
-    if (command.ok()) Propose(*command);
-    return command.status();
+    Propose(shardctl::CommandOf(request).value());
   }
 
   void Rejoin(int first_step, int end_step) {
@@ -69,7 +64,6 @@ class RejoinRace {
 
   void Propose(const v1::shardctl_log::Command& command) {
     proposed_.push_back(command.SerializeAsString());
-    EXPECT_LE(machine_.RequiredLevel(proposed_.back()).value(), level_);
   }
 
   void ApplyProposed() {
@@ -91,34 +85,27 @@ class RejoinRace {
     Propose(command);
   }
 
-  const FeatureLevel level_;
   shardctl::ConfigMachine machine_{4};
   std::deque<std::string> proposed_;
   uint64_t index_ = 0;
 };
 
-TEST(ServerRetirementTest, TheDiskOfALeavingNodeIsRetiredAtAnyLevel) {
-  for (const FeatureLevel level : {9U, 10U}) {
-    for (const v1::ServerState state : {v1::SERVER_STATE_DRAINING, v1::SERVER_STATE_REMOVED}) {
-      RejoinRace race(level);
-      EXPECT_OK(race.Retire(state));
-      EXPECT_EQ(race.FinalState(), state) << "level " << level;
-    }
+TEST(ServerRetirementTest, TheDiskOfALeavingNodeIsRetired) {
+  for (const v1::ServerState state : {v1::SERVER_STATE_DRAINING, v1::SERVER_STATE_REMOVED}) {
+    RejoinRace race;
+    race.Retire(state);
+    EXPECT_EQ(race.FinalState(), state);
   }
 }
 
-TEST(ServerRetirementTest, AMachineThatJoinsAgainKeepsItsDiskAtAnyLevelWithoutARepair) {
-  for (const FeatureLevel level : {9U, 10U}) {
-    for (const v1::ServerState state : {v1::SERVER_STATE_DRAINING, v1::SERVER_STATE_REMOVED}) {
-      for (int step = 0; step <= RejoinRace::kSteps; ++step) {
-        RejoinRace race(level);
-        race.Rejoin(0, step);
-        const absl::Status status = race.Retire(state);
-        EXPECT_TRUE(status.ok() || ReasonOf(status) == v1::REASON_VERSION_MISMATCH) << status;
-        race.Rejoin(step, RejoinRace::kSteps);
-        EXPECT_EQ(race.FinalState(), v1::SERVER_STATE_ACTIVE)
-            << "level " << level << ", step " << step;
-      }
+TEST(ServerRetirementTest, AMachineThatJoinsAgainKeepsItsDiskWithoutARepair) {
+  for (const v1::ServerState state : {v1::SERVER_STATE_DRAINING, v1::SERVER_STATE_REMOVED}) {
+    for (int step = 0; step <= RejoinRace::kSteps; ++step) {
+      RejoinRace race;
+      race.Rejoin(0, step);
+      race.Retire(state);
+      race.Rejoin(step, RejoinRace::kSteps);
+      EXPECT_EQ(race.FinalState(), v1::SERVER_STATE_ACTIVE) << "step " << step;
     }
   }
 }

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "common/raft/level_rules.h"
 #include "protos/shardctl_log.pb.h"
 #include "services/master/metadata/log_schema.h"
 #include "services/shardctl/core/log_schema.h"
@@ -12,7 +13,7 @@
 namespace ballast::master {
 namespace {
 
-// Adds "MESSAGE NUMBER..." for every message that a level 0 log can hold.
+// Adds "MESSAGE NUMBER..." for every message that a log of level 13 can hold.
 void CollectUngated(const google::protobuf::Descriptor& type,
                     const std::map<std::string, FeatureLevel>& levels,
                     std::set<std::string>& lines) {
@@ -21,7 +22,7 @@ void CollectUngated(const google::protobuf::Descriptor& type,
     const auto& field = *type.field(i);
     const FeatureLevel level =
         levels.at(std::string(field.full_name()).substr(type.file()->package().size() + 1));
-    if (level == 0) {
+    if (level <= kFeatureLevelBase) {
       absl::StrAppend(&line, " ", field.number());
       if (field.message_type() != nullptr) CollectUngated(*field.message_type(), levels, lines);
     }
@@ -29,8 +30,8 @@ void CollectUngated(const google::protobuf::Descriptor& type,
   lines.insert(line);
 }
 
-TEST(LogSchemaTest, EveryFieldAddedAfterLevelZeroIsGated) {
-  std::ifstream file("tests/unit/upgrade/level_0_fields.txt");
+TEST(LogSchemaTest, EveryFieldAddedAfterTheBaseLevelIsGated) {
+  std::ifstream file("tests/unit/upgrade/level_13_fields.txt");
   std::set<std::string> released, ungated;
   for (std::string line; std::getline(file, line);) {
     if (!line.starts_with("#")) released.insert(line);
@@ -50,12 +51,12 @@ TEST(LogSchemaTest, NoFieldRequiresAnUnsupportedLevel) {
 
 TEST(LogSchemaTest, ACommandInAMigrationKeepsItsLevel) {
   mlog::Command carried;
-  carried.mutable_begin_write()->set_replica_source(mlog::REPLICA_SOURCE_DEFAULT);
+  carried.mutable_set_bucket_rules()->set_encrypted(true);
   mlog::Entry entry;
   auto& applied = *entry.add_commands()->mutable_replay_commands()->add_applied();
   EXPECT_THAT(LogSchema().RequiredLevel(entry.SerializeAsString()), testing::IsOkAndHolds(0u));
   applied.set_command(carried.SerializeAsString());
-  EXPECT_THAT(LogSchema().RequiredLevel(entry.SerializeAsString()), testing::IsOkAndHolds(1u));
+  EXPECT_THAT(LogSchema().RequiredLevel(entry.SerializeAsString()), testing::IsOkAndHolds(14u));
   carried.mutable_begin_write()->set_replica_source(static_cast<mlog::ReplicaSource>(99));
   applied.set_command(carried.SerializeAsString());
   EXPECT_FALSE(LogSchema().RequiredLevel(entry.SerializeAsString()).ok());
@@ -87,9 +88,10 @@ TEST(LogSchemaTest, WhatItAcceptsParsesWithoutUnknownFields) {
 class GatedCommandsTest : public ControlFixture {};
 
 TEST_F(GatedCommandsTest, ARefusedCommandDoesNotFailOthersOfItsBatch) {
-  log_.SetFeatureLevel(0);
-  mlog::Command gated;
-  gated.mutable_set_lost_servers();
+  log_.SetFeatureLevel(kFeatureLevelBase);
+  mlog::Command carried, gated;
+  carried.mutable_set_bucket_rules()->set_encrypted(true);
+  gated.mutable_replay_commands()->add_applied()->set_command(carried.SerializeAsString());
   std::map<size_t, absl::Status> results;
   const std::vector<mlog::Command> commands = {Put("a", "1"), gated, Put("\xff", "2"),
                                                Put("b", "3")};
@@ -100,7 +102,7 @@ TEST_F(GatedCommandsTest, ARefusedCommandDoesNotFailOthersOfItsBatch) {
   EXPECT_THAT(results[1], testing::HasReason(v1::REASON_NOT_SUPPORTED_YET));
   EXPECT_THAT(results[2], testing::HasReason(v1::REASON_INVALID_ARGUMENT));
   EXPECT_EQ(machine_.Count().objects, 2u);
-  log_.SetFeatureLevel(1);
+  log_.SetFeatureLevel(kFeatureLevelSupported);
   EXPECT_OK(Run(gated));
 }
 

@@ -52,13 +52,11 @@ void ExpectTwoServingGroups(const ConfigMachine& machine) {
 
 TEST(StoredLayoutTest, TheLogOfLevelTenIsReplayed) {
   ConfigMachine machine(4);
-  std::vector<FeatureLevel> levels;
+  uint64_t index = 0;
   for (const std::string& command : ReadLevelTenRecords("command ")) {
-    ASSERT_OK_AND_ASSIGN(const FeatureLevel level, machine.RequiredLevel(command));
-    levels.push_back(level);
-    machine.Apply(RaftIndex(levels.size()), command);
+    ASSERT_OK(machine.RequiredLevel(command));
+    machine.Apply(RaftIndex(++index), command);
   }
-  ASSERT_THAT(levels, ElementsAre(0, 0, 10, 10, 10, 10, 0, 10, 10, 10));
   ExpectTwoServingGroups(machine);
   EXPECT_FALSE(ReadLevelTenRecords("image ").empty())
       << "add the line: image " << absl::BytesToHexString(machine.TakeImage("controller"));

@@ -93,22 +93,9 @@ TEST_F(ProtectionsTest, TheCompactModeIsRefusedAsALeaderOf03LogsIt) {
   EXPECT_EQ(machine_.RegistryProto().settings().protections(0).mode(), v1::ERASURE_MODE_COMPACT);
 }
 
-TEST_F(ProtectionsTest, OnlyUpdatesOfProtectionsNeedTheNewFeatureLevel) {
-  const auto level = [](const v1::UpdateSettingsRequest& request) {
-    return ConfigMachine(1).RequiredLevel(CommandOf(request).value().SerializeAsString()).value();
-  };
-  v1::UpdateSettingsRequest released;
-  released.set_default_replicas(2);
-  EXPECT_EQ(level(released), 0u);
-  EXPECT_EQ(level(Set("", 0, v1::ERASURE_MODE_UNSPECIFIED)), 5u);
-  EXPECT_EQ(level(Remove("b")), 5u);
-  EXPECT_EQ(level(Set("", 0, v1::ERASURE_MODE_COMPACT)), 8u);
-}
-
-TEST_F(ProtectionsTest, CompressionNeedsItsLevelAndAKnownValueAndOutlastsOtherUpdates) {
+TEST_F(ProtectionsTest, CompressionNeedsAKnownValueAndOutlastsOtherUpdates) {
   v1::UpdateSettingsRequest request;
   request.set_compression(v1::COMPRESSION_ON);
-  EXPECT_EQ(machine_.RequiredLevel(CommandOf(request).value().SerializeAsString()).value(), 13u);
   ASSERT_OK(Do(request));
   request.set_compression(static_cast<v1::Compression>(3));
   EXPECT_THAT(Do(request), HasReason(v1::REASON_INVALID_ARGUMENT));
