@@ -83,7 +83,7 @@ def show_cluster(machines: list[Machine], directory: Path) -> None:
     # Slow enough for the work to last until the picture is taken.
     first.output("ballast", "settings", "--repair-mbps-total", "1", "--rebalance-mbps-total", "1")
     run("umount", "--lazy", machines[1].disks[2])
-    first.output("ballast", "drain", machines[2].disks[0])
+    first.output("ballast", "disk", "drain", machines[2].disks[0])
     time.sleep(PROGRESS_SECONDS)
     repairing = "main:has-text('Repairing'):has(.tank[data-flow=in]):not(:has-text('unknown'))"
     take_pictures(first, directory, {"disks": ("/disks", repairing, "dark", 710)})

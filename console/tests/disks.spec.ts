@@ -94,7 +94,7 @@ test("a disk is drained, with a reason while that cannot end @full", async ({ pa
   await expect(question).toContainText("convert stored objects");
   await page.keyboard.press("Escape");
   await expect(question).toBeHidden();
-  expect(JSON.stringify(await store.ballast("servers"))).not.toContain('"state":"draining"');
+  expect(JSON.stringify(await store.ballast("disk", "list"))).not.toContain('"state":"draining"');
   await details.getByRole("button", { name: "Drain" }).click();
   await question.getByRole("button", { name: "Drain disk" }).click();
   await expect(page.getByText("new objects now get 2 of 3 copies")).toBeVisible();
@@ -104,7 +104,7 @@ test("a disk is drained, with a reason while that cannot end @full", async ({ pa
 
   await details.getByRole("button", { name: "Return to service" }).click();
   await expect(details).toContainText("Healthy");
-  const [servers] = await store.ballast<{ state: string }[]>("servers");
+  const [servers] = await store.ballast<{ state: string }[]>("disk", "list");
   expect(servers?.map((server) => server.state)).toEqual(["active", "active", "active"]);
 });
 

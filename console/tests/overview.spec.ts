@@ -25,7 +25,7 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
   await store.ballast("settings", "--compression", "on");
 
   // The three directories are on one device, whose space counts once.
-  const [servers] = await store.ballast<{ capacity_bytes: number }[]>("servers");
+  const [servers] = await store.ballast<{ capacity_bytes: number }[]>("disk", "list");
   const capacity = page.getByRole("region", { name: "Space" });
   const [, number, unit = ""] = (await capacity.innerText()).match(/All disks\s+([\d.]+) (.)iB/) ?? [];
   const shownBytes = Number(number) * 1024 ** " KMGTP".indexOf(unit);
