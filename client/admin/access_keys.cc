@@ -260,16 +260,6 @@ absl::StatusOr<AccessKey> AccessKeys::AdoptFrom(const std::string& creator, Acce
   return wanted;
 }
 
-absl::Status AccessKeys::SetSecret(const std::string& id, const std::string& secret) {
-  if (secret.empty()) {
-    return InvalidArgument("the secret is empty");
-  }
-  ASSIGN_OR_RETURN(Stored stored, Read(id));
-  stored.key.secret = secret;
-  RETURN_IF_ERROR(ValidateAccessKey(stored.key));
-  return Write(stored.key, stored.generation);
-}
-
 absl::StatusOr<AccessKey> AccessKeys::Change(const std::string& id,
                                              absl::FunctionRef<absl::Status(AccessKey&)> change) {
   AccessKey key;
@@ -315,11 +305,6 @@ absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation,
   absl::Status status = KeyRecords(client_).Write(key.id, record, generation, entries);
   found_.Forget();
   return status;
-}
-
-absl::StatusOr<std::string> AccessKeys::SealingKey() {
-  ASSIGN_OR_RETURN(SealingKeys::Keys keys, sealing_keys_.Fetch());
-  return std::move(keys.current);
 }
 
 absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::string* user) {

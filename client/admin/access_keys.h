@@ -72,9 +72,6 @@ class AccessKeys {
   absl::StatusOr<AccessKey> Get(const std::string& id);
   // The keys of a user, or with an empty name those of the store's own account.
   absl::StatusOr<std::vector<AccessKey>> ListOf(const std::string& user);
-  // Replaces a key's secret in one step and keeps its permissions. NOT_FOUND, INVALID_ARGUMENT;
-  // GENERATION_MISMATCH if the key was changed or removed meanwhile.
-  absl::Status SetSecret(const std::string& id, const std::string& secret);
   // By id. A secret that cannot be decrypted is empty.
   absl::StatusOr<std::vector<AccessKey>> List();
   // NOT_FOUND.
@@ -86,8 +83,6 @@ class AccessKeys {
   void Forget() { found_.Forget(); }
   // Encrypts the secrets that were stored in plain text or with a previous key, if the cluster has a sealing key.
   absl::Status SealAll();
-  // Empty if the cluster has none.
-  absl::StatusOr<std::string> SealingKey();
 
  private:
   struct Stored {

@@ -179,10 +179,6 @@ absl::Status EndBucketProtection(Client& client, const std::string& bucket) {
                    ShellWord(bucket), " --inherit"));
 }
 
-absl::Status UpdateProtection(Client& client, const v1::UpdateSettingsRequest& request) {
-  return client.controller().UpdateSettings(request).status();
-}
-
 absl::StatusOr<ProtectionStatus> GetProtection(Client& client, Cancellation* cancel) {
   ASSIGN_OR_RETURN(const v1::WatchResponse known, client.controller().Watch(v1::WatchRequest()));
   ProtectionStatus status{known.registry().settings(), {}};

@@ -41,8 +41,6 @@ std::optional<v1::UpdateSettingsRequest> PlanForNewDisks(const v1::Registry& bef
 // objects may still be restored.
 absl::Status EndBucketProtection(Client& client, const std::string& bucket);
 
-absl::Status UpdateProtection(Client& client, const v1::UpdateSettingsRequest& request);
-
 struct ProtectionStatus {
   v1::Settings settings;
   v1::ProtectionState state;  // of all groups together

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/records.h"
-#include "client/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/restore_record.h"
@@ -63,11 +62,6 @@ absl::Status EndAllSessions(Client& client, bool is_copy) {
   const auto all = [](const v1::ObjectInfo&) { return true; };
   RETURN_IF_ERROR(records.Scan(logins, all, remove));
   return failure;
-}
-
-absl::Status CheckSessionsCanEnd(Client& client) {
-  constexpr FeatureLevel kSessionEpochLevel = 13;
-  return CheckRecordLevel(client, kSessionEpochLevel);
 }
 
 }  // namespace ballast::client

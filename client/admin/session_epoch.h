@@ -23,7 +23,4 @@ absl::StatusOr<bool> IsUnconfirmedCopy(Client& client, Cancellation* cancel = nu
 // Returns whether it was one.
 absl::StatusOr<bool> ConfirmCopy(Client& client);
 
-// Fails while the cluster may have endpoints that ignore the epoch, and so keep their sessions.
-absl::Status CheckSessionsCanEnd(Client& client);
-
 }  // namespace ballast::client

@@ -54,11 +54,6 @@ bool IsEntryBefore(const v1::DeletedEntry& a, const v1::DeletedEntry& b) {
 
 }  // namespace
 
-absl::Status History::CheckSupported() {
-  return AskAllShards<v1::GetHistoryResponse>(client_.metadata(), v1::GetHistoryRequest(), control_)
-      .status();
-}
-
 absl::StatusOr<std::vector<v1::GetHistoryResponse::Bucket>> History::Get(
     const std::vector<std::string>& buckets) {
   return SumByBucket<v1::GetHistoryResponse::Bucket, v1::GetHistoryRequest, v1::GetHistoryResponse>(

@@ -32,9 +32,6 @@ class History {
   explicit History(Client& client, Cancellation* cancel = nullptr)
       : client_(client), control_{cancel, {}} {}
 
-  // Once it has succeeded, it always will.
-  absl::Status CheckSupported();
-
   // In the order of `buckets`.
   absl::StatusOr<std::vector<v1::GetHistoryResponse::Bucket>> Get(
       const std::vector<std::string>& buckets);

@@ -59,8 +59,6 @@ class ChannelPool {
 // How long a server may be silent, also when the connection itself asks, before all that waits for it
 // fails.
 inline constexpr absl::Duration kSilenceMax = absl::Seconds(15);
-// The same where others can do its work.
-inline constexpr absl::Duration kShortSilenceMax = absl::Seconds(3);
 
 // A new channel of its own (not shared with the pool's connections). It keeps the security setting
 // of this moment; see RedialingChannel.

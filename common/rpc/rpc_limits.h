@@ -32,9 +32,4 @@ inline constexpr int kCallsInFlightMax = 16384;
 // Of each method that needs no certificate.
 inline constexpr int kAnonymousCallsInFlightMax = 256;
 
-// Buffers for the received messages of all ports of a process together.
-constexpr uint64_t ReceiveBufferBytesMax(uint64_t usable_memory_bytes) {
-  return std::clamp<uint64_t>(usable_memory_bytes / 4, MiB(64), GiB(4));
-}
-
 }  // namespace ballast

@@ -64,7 +64,7 @@ absl::StatusOr<bool> AdoptParity(Store& store, ErasureProfile minio, bool may_lo
   }
   ASSIGN_OR_RETURN(const v1::Protection protection, client::ParseErasure(profile.ToString()));
   ASSIGN_OR_RETURN(const auto request, client::PlanProtection(settings, protection, std::nullopt));
-  RETURN_IF_ERROR(client::UpdateProtection(client, request));
+  RETURN_IF_ERROR(client.controller().UpdateSettings(request).status());
   RETURN_IF_ERROR(client::GetProtection(client, nullptr).status());  // waits for the masters
   store.set_replicas(profile.parity + 1);
   notes.push_back(absl::StrCat("erasure coding is set to ", profile.ToString(),

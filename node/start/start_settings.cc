@@ -19,7 +19,7 @@ absl::Status ApplyErasure(client::Client& client, const std::string& erasure) {
   ASSIGN_OR_RETURN(const auto known, client.controller().Watch(v1::WatchRequest()));
   ASSIGN_OR_RETURN(const v1::UpdateSettingsRequest request,
                    client::PlanProtection(known.registry().settings(), protection, std::nullopt));
-  return client::UpdateProtection(client, request);
+  return client.controller().UpdateSettings(request).status();
 }
 
 }  // namespace

@@ -97,7 +97,7 @@ absl::StatusOr<api::ProtectionReport> SetProtection(Call& call,
                                                  *update.mutable_set_protection())
                         : CheckFit(update.set_protection(), known.registry()));
   }
-  RETURN_IF_ERROR(client::UpdateProtection(call.client, update));
+  RETURN_IF_ERROR(call.client.controller().UpdateSettings(update).status());
   ASSIGN_OR_RETURN(api::ProtectionReport report, ReadProtection(call));
   if (!request.inherit()) WarnOfMissingBucket(call, request.bucket(), /*has_rule=*/true, report);
   return report;

@@ -33,6 +33,15 @@ class AccessKeysTest : public ::testing::Test {
     return key;
   }
 
+  static absl::Status SetSecret(AccessKeys& keys, const std::string& id,
+                                const std::string& secret) {
+    const auto set = [&](AccessKey& key) {
+      key.secret = secret;
+      return absl::OkStatus();
+    };
+    return keys.Change(id, set).status();
+  }
+
   std::vector<std::string> ListedIds() {
     std::vector<std::string> ids;
     const auto keys = keys_.List();
@@ -73,7 +82,7 @@ TEST_F(AccessKeysTest, TheUserExpiryAndLimitsOfAKeyAreStoredWhereRelease11ReadsT
   disabled.disabled = true;
   for (const AccessKey& key : {of_user, expiring, disabled}) {
     ASSERT_OK(keys_.Create(key));
-    ASSERT_OK(keys_.SetSecret(key.id, "second-secret"));
+    ASSERT_OK(SetSecret(keys_, key.id, "second-secret"));
     std::string value;
     ASSERT_OK(
         fake_.client->Get(".ballast/access_keys/" + key.id, *MakeStringSink(&value, 4096), {}));
@@ -114,7 +123,7 @@ TEST_F(AccessKeysTest, ASecretUnderAnotherSealingKeyIsUnusableUntilItIsReplaced)
   ASSERT_OK_AND_ASSIGN(const std::vector<AccessKey> listed, later.List());
   ASSERT_EQ(listed.size(), 1);
   EXPECT_EQ(listed[0].secret, "");
-  ASSERT_OK(later.SetSecret("admin", "second-secret"));
+  ASSERT_OK(SetSecret(later, "admin", "second-secret"));
   ASSERT_OK_AND_ASSIGN(const AccessKey found, later.Find("admin"));
   EXPECT_EQ(found.secret, "second-secret");
 }
@@ -158,10 +167,10 @@ TEST_F(AccessKeysTest, ANewSecretKeepsThePermissions) {
   wanted.buckets = {"films"};
   ASSERT_OK(keys_.Create(wanted));
   ASSERT_OK(keys_.Find(wanted.id));
-  ASSERT_OK(keys_.SetSecret(wanted.id, "the-second"));
-  EXPECT_THAT(keys_.SetSecret(wanted.id, "short"), HasReason(v1::REASON_INVALID_ARGUMENT));
-  EXPECT_THAT(keys_.SetSecret(wanted.id, ""), HasReason(v1::REASON_INVALID_ARGUMENT));
-  EXPECT_THAT(keys_.SetSecret("nobody", "the-second"), StatusIs(absl::StatusCode::kNotFound));
+  ASSERT_OK(SetSecret(keys_, wanted.id, "the-second"));
+  EXPECT_THAT(SetSecret(keys_, wanted.id, "short"), HasReason(v1::REASON_INVALID_ARGUMENT));
+  EXPECT_THAT(SetSecret(keys_, wanted.id, ""), HasReason(v1::REASON_INVALID_ARGUMENT));
+  EXPECT_THAT(SetSecret(keys_, "nobody", "the-second"), StatusIs(absl::StatusCode::kNotFound));
   ASSERT_OK_AND_ASSIGN(const AccessKey found, keys_.Find(wanted.id));
   EXPECT_EQ(found.secret, "the-second");
   EXPECT_TRUE(found.read_only);

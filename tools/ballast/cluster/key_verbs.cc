@@ -75,7 +75,6 @@ absl::Status RunEndSessions(Command& command) {
         "run this on a machine of the store, or with --cluster and an administrator's "
         "--credentials");
   }
-  RETURN_IF_ERROR(CheckSessionsCanEnd(*command.client));
   RETURN_IF_ERROR(EndAllSessions(*command.client));
   return PrintEither(command, std::string("{}"),
                      "all temporary sessions and console logins end within a second\n");
