@@ -13,6 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "absl/types/span.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/policy/principal_names.h"
 #include "gateway/s3/policy/work_budget.h"
@@ -89,20 +90,21 @@ bool IsEmptyInMinioIfMissing(absl::string_view key) {
          key == "s3:versionid" || key == "s3:signatureversion" || key == "s3:authtype";
 }
 
-std::vector<std::string> ValuesOf(const std::string& key, const Context& context) {
+absl::Span<const std::string> ValuesOf(const std::string& key, const Context& context) {
   const auto found = context.find(key);
-  return found == context.end() ? std::vector<std::string>() : found->second;
+  return found == context.end() ? absl::Span<const std::string>() : found->second;
 }
 
 // The values that MinIO would give the key in this request.
-std::vector<std::string> ValuesInMinio(const std::string& key, const Context& context) {
+absl::Span<const std::string> ValuesInMinio(const std::string& key, const Context& context) {
+  static const auto& empty_value = *new std::vector<std::string>{""};
   const auto is = [&context](const char* other, const char* value) {
     return absl::c_linear_search(ValuesOf(other, context), value);
   };
-  if (key == "aws:userid" && is("aws:principaltype", "Anonymous")) return {""};
+  if (key == "aws:userid" && is("aws:principaltype", "Anonymous")) return empty_value;
   if (key == "s3:signatureage" && !is("s3:authtype", "REST-QUERY-STRING")) return {};
   if (context.contains(key)) return ValuesOf(key, context);
-  if (IsEmptyInMinioIfMissing(key)) return {""};
+  if (IsEmptyInMinioIfMissing(key)) return empty_value;
   return {};
 }
 
@@ -235,15 +237,20 @@ bool Condition::Holds(const Context& context, bool allows, bool from_minio) cons
 
 // MinIO negates the result for all values, and no comparison holds for a missing key.
 bool Condition::HoldsInMinio(const Context& context, bool allows) const {
-  std::vector<std::string> values = ValuesInMinio(key_, context);
-  if (key_ == "s3:x-amz-copy-source" && !values.empty() && operator_->negated == allows) {
-    values.front().insert(0, "/");  // the spelling of most clients, which MinIO keeps
-  }
+  const absl::Span<const std::string> values = ValuesInMinio(key_, context);
   if (operator_->type == Op::kNull) return MatchesOne(values.empty() ? "true" : "false", context);
   if (!numbers_.empty() && values.empty()) return false;
-  const auto matches = [&](const std::string& value) { return MatchesOne(value, context); };
-  return operator_->negated != (quantifier_ == Quantifier::kAll ? absl::c_all_of(values, matches)
-                                                                : absl::c_any_of(values, matches));
+  // The spelling of most clients, which MinIO keeps.
+  bool adds_slash = key_ == "s3:x-amz-copy-source" && operator_->negated == allows;
+  const bool needs_all = quantifier_ == Quantifier::kAll;
+  for (const std::string& value : values) {
+    const bool matches = std::exchange(adds_slash, false) ? DecisionBudget::Spend(value.size()) &&
+                                                                MatchesOne("/" + value, context)
+                                                          : MatchesOne(value, context);
+    if (matches != needs_all || DecisionBudget::StepsLeft() < 0)
+      return matches != operator_->negated;
+  }
+  return needs_all != operator_->negated;
 }
 
 bool Condition::HoldsFor(Quantifier quantifier, const Context& context) const {

@@ -256,5 +256,19 @@ TEST(ConditionTest, AConditionFromMinioTakesTheStricterReadingOfAMissingKey) {
   }
 }
 
+TEST(ConditionTest, AConditionFromMinioAlsoSeesACopySourceWithItsSlash) {
+  const Context context = {{"s3:x-amz-copy-source", {"b/k"}}};
+  const auto holds = [&](const char* name, const char* value, bool allows, bool from_minio) {
+    return Condition::Parse(name, "s3:x-amz-copy-source", {value}, true)
+        .value()
+        .Holds(context, allows, from_minio);
+  };
+  for (const bool from_minio : {false, true}) {
+    EXPECT_EQ(holds("StringLike", "/b/*", /*allows=*/false, from_minio), from_minio);
+    EXPECT_EQ(holds("StringNotLike", "/b/*", /*allows=*/true, from_minio), !from_minio);
+    EXPECT_TRUE(holds("StringLike", "b/*", /*allows=*/true, from_minio));
+  }
+}
+
 }  // namespace
 }  // namespace ballast::s3::iam
