@@ -147,13 +147,18 @@ absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe(client::Cancel
   return WrappedRing::Parse(record.text);
 }
 
-absl::StatusOr<std::string> KeyRingStore::FormerSealingKeyOnDisks(client::Cancellation* cancel) {
+absl::StatusOr<KeyRingStore::SealingKeyUse> KeyRingStore::FindSealingKeyUse(
+    client::Cancellation* cancel) {
   ASSIGN_OR_RETURN(const Record record, Load(cancel));
-  if (record.former_sealing_key.empty()) return "";
+  if (record.generation == 0) return SealingKeyUse{};
+  ASSIGN_OR_RETURN(const WrappedRing ring, WrappedRing::Parse(record.text));
+  if (ring.master_source == MasterKey::Source::kSealingKey)
+    return SealingKeyUse{.wraps_ring = true};
+  if (record.former_sealing_key.empty()) return SealingKeyUse{};
   ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, SealingKeys());
   const bool is_kept = absl::c_any_of(
       keys, [&](const crypto::Key& key) { return key.Fingerprint() == record.former_sealing_key; });
-  return is_kept ? record.former_sealing_key : "";
+  return SealingKeyUse{.former = is_kept ? record.former_sealing_key : ""};
 }
 
 absl::Status KeyRingStore::CheckMayCreate() {

@@ -64,8 +64,11 @@ class KeyRingStore {
   // The record, without opening it; absent before the first use of SSE-S3.
   absl::StatusOr<std::optional<crypto::WrappedRing>> Describe();
   absl::StatusOr<std::optional<crypto::WrappedRing>> Describe(client::Cancellation* cancel);
-  // The id of a sealing key that wrapped the ring earlier, and that the cluster still has; else empty.
-  absl::StatusOr<std::string> FormerSealingKeyOnDisks(client::Cancellation* cancel);
+  struct SealingKeyUse {
+    bool wraps_ring = false;
+    std::string former = "";  // otherwise the id of one that did, and that the cluster still has
+  };
+  absl::StatusOr<SealingKeyUse> FindSealingKeyUse(client::Cancellation* cancel);
   // Whether a master key for a new ring is at hand.
   absl::Status CheckMayCreate();
   // Whether a master key that opens `ring` is at hand.

@@ -88,15 +88,11 @@ std::optional<v1::Finding> FindMissingSealingKeys(client::Client& client,
 
 std::optional<v1::Finding> FindMasterKeyOnDisks(client::Client& client,
                                                 client::Cancellation* cancel) {
-  KeyRingStore store(client, "");
-  const auto ring = store.Describe(cancel);
-  if (!ring.ok() || !ring->has_value()) return std::nullopt;
-  const bool has_moved = (*ring)->master_source != crypto::MasterKey::Source::kSealingKey;
-  const std::string former = has_moved ? store.FormerSealingKeyOnDisks(cancel).value_or("") : "";
-  if (has_moved && former.empty()) return std::nullopt;
+  const auto use = KeyRingStore(client, "").FindSealingKeyUse(cancel);
+  if (!use.ok() || (!use->wraps_ring && use->former.empty())) return std::nullopt;
   const auto nodes = client::ReadWrappedNodes(client, cancel);
   if (!nodes.ok() || (nodes->wanted && nodes->unwrapped.empty())) return std::nullopt;
-  if (has_moved) {
+  if (!use->wraps_ring) {
     return client::MakeFinding(v1::Finding::CODE_MASTER_KEY_ON_DISKS,
                                v1::Finding::SEVERITY_DEGRADED, {},
                                "the former master key of SSE-S3 is on the store's disks, and opens "
@@ -104,7 +100,7 @@ std::optional<v1::Finding> FindMasterKeyOnDisks(client::Client& client,
                                "so a stolen disk reveals encrypted objects",
                                {absl::StrCat("run 'ballast secure --rotate' once; then stop each "
                                              "node in turn, and move security/sealing-",
-                                             former, ".key from its disks to a safe place"),
+                                             use->former, ".key from its disks to a safe place"),
                                 ""});
   }
   return client::MakeFinding(
