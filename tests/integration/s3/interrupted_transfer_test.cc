@@ -167,6 +167,18 @@ TEST_P(InterruptedTransferTest, NoWriteMixesTwoStates) {
 
 INSTANTIATE_TEST_SUITE_P(Demoted, InterruptedTransferTest, ::testing::Bool());
 
+TEST(PartialTransferTest, APromotionWarnsOnceOfOneThatVersion11Recorded) {
+  TestStore copy;
+  const Json users = Json::array({Json{{"name", "alice"}}});
+  copy.Admin("ReceiveSettings", {{"source", "home"}, {"identities", {{"users", users}}}});
+  const client::Records records(copy.client(), "s3/standby");
+  ASSERT_TRUE(records.Store("state", R"({"partial":{"home":true}})", std::nullopt).ok());
+  const auto warns = ::testing::HasSubstr("from the source home was interrupted");
+  EXPECT_THAT(copy.Admin("PromoteCopy", {{"dry_run", true}}).dump(), warns);
+  EXPECT_THAT(copy.Admin("PromoteCopy").dump(), warns);
+  EXPECT_THAT(copy.Admin("PromoteCopy").dump(), ::testing::Not(warns));
+}
+
 TEST(ConsistentRightsTest, ATransferIsOutdatedIfItReadARecordThatIsGone) {
   TestStore store;
   client::Records records(store.client(), "s3");

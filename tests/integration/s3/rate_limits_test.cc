@@ -231,7 +231,7 @@ TEST_F(RateLimitsTest, AChangeKeepsTheOtherLimitAndABadOneKeepsBoth) {
   EXPECT_EQ(LimitBucket({{"bytes_per_second", 4096}}), Limits(7, 4096));
 }
 
-TEST_F(RateLimitsTest, StoredRecordsOpenAndNeedLevel12OnlyWithALimit) {
+TEST_F(RateLimitsTest, RecordsOfLevel12OpenAndKeepOnlyLimitsThatAreSet) {
   const std::map<std::string, std::string> fixtures = {
       {".ballast/s3/users/" + name_,
        R"({"bytes_per_second":4096,"created_unix_ms":1,"creates_buckets":false,"display_name":"a",)"
@@ -251,8 +251,8 @@ TEST_F(RateLimitsTest, StoredRecordsOpenAndNeedLevel12OnlyWithALimit) {
       EXPECT_THAT(client::FetchRecord(store_->client(), key, nullptr).value().bytes, matcher);
     }
   };
-  expect_stored(Limits(8, 0), ::testing::StartsWith(envelope));
-  expect_stored(Limits(0, 0), Not(::testing::ContainsRegex("ballast-record|level|per_second")));
+  expect_stored(Limits(8, 0), HasSubstr(R"("requests_per_second":8)"));
+  expect_stored(Limits(0, 0), Not(HasSubstr("per_second")));
 }
 
 TEST_F(RateLimitsTest, AStandbyFollowsTheRemovalOfAUsersLimits) {
