@@ -6,8 +6,7 @@
 #include <string>
 #include <vector>
 
-// What `ballast --json` and the console's route /api/command show of a response. Scripts rely on these
-// forms, so they do not follow the messages. Pure.
+// What `ballast --json` shows of a response. Scripts rely on these forms, so they do not follow the messages. Pure.
 
 namespace ballast::admin {
 

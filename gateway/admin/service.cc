@@ -137,7 +137,7 @@ absl::Status Service::Run(const Method& method, const Requester& requester, Read
   bool logged = false;
   const auto log = [&](const absl::Status& outcome) {
     if (std::exchange(logged, true)) return;
-    std::string detail = requester.detail.value_or(RedactedText(*request));
+    std::string detail = RedactedText(*request);
     if (detail.size() > kLoggedRequestBytesMax)
       detail = detail.substr(0, kLoggedRequestBytesMax) + "...";
     if (const std::string more = held == nullptr ? "" : OutcomeDetail(*held); !more.empty())

@@ -34,7 +34,6 @@ struct Requester {
   std::string account;
   std::string peer;
   std::string user_agent;
-  std::optional<std::string> detail;  // replaces the request's JSON
 
   static constexpr absl::Duration kTimeoutDefault = absl::Seconds(30);
 };

@@ -225,8 +225,7 @@ std::vector<v1::Finding> FindUnreadableRecords(client::Client& client,
       add(problem.message(), RecordRemedy(key, problem));
     } else if (oversized.contains(key)) {
       add(absl::StrCat("the record of ", client::RecordSubject(key), " is too large for backups"),
-          {"finish any upgrade, which compresses it; otherwise shorten its settings. That of a "
-           "deleted bucket expires by itself"});
+          {"shorten its settings. That of a deleted bucket expires by itself"});
     }
   }
   return findings;
