@@ -115,6 +115,7 @@ v1::Heartbeat IdleHeartbeat() {
   heartbeat.set_used_bytes(uint64_t{9} << 40);
   heartbeat.set_disk_utilization_pct(56.25);
   heartbeat.set_health(v1::SERVER_HEALTH_OK);
+  heartbeat.set_supports_views(true);
   return heartbeat;
 }
 

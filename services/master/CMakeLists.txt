@@ -2,6 +2,7 @@
 add_subdirectory(metadata)
 add_subdirectory(fleet)
 add_subdirectory(maintenance)
+add_subdirectory(migrations)
 add_subdirectory(leader)
 
 if(BALLAST_GRPC)

@@ -125,12 +125,11 @@ void CollectEvents(Leader& leader, metrics::Samples& samples) {
   uint64_t failing_keys = 0;
   uint32_t used_percent = 0;
   for (const auto& backlog : response.backlogs()) {
-    full_queues += backlog.full_shards();
     // A queue at its limit that drops nothing refuses changes.
     const bool drops =
         std::any_of(response.losses().begin(), response.losses().end(),
                     [&backlog](const auto& loss) { return loss.target() == backlog.target(); });
-    if (backlog.limit_bytes() != 0 && backlog.used_percent() >= 100 && !drops) ++full_queues;
+    if (backlog.used_percent() >= 100 && !drops) ++full_queues;
     failing_keys += backlog.failing_keys();
     used_percent = std::max(used_percent, backlog.used_percent());
   }

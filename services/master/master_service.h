@@ -194,9 +194,6 @@ class MasterService final : public v1::Master::CallbackService {
   // Behind a read barrier, runs the Prefetch that plan() returns, unless it is null: on a reader thread if the records
   // are in a database.
   void ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Prefetch()> plan);
-  // AsLeader for a call that requires feature level 9.
-  template <typename Work>
-  Reactor* WithHistory(Context* context, const absl::Status& checked, Work work);
   // Runs `work` on the executor once `plan` has run elsewhere, if this node still leads; immediately if
   // there is nothing to load.
   template <typename Work>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <utility>
 
-#include "common/types/events.h"
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/master_service_calls.h"
@@ -17,7 +16,6 @@ grpc::ServerUnaryReactor* MasterService::GetEventBacklog(Context* context,
                                                          v1::GetEventBacklogResponse* response) {
   const auto read = [this, request, response] {
     ReadEventBacklog(machine_, *response, proposer_.event_limit_bytes(), proposer_.NowMs());
-    if (!request->qualified()) HideQualifiedTargets(*response);
     if (request->exact()) response->set_shards(ListedShards(machine_));
     return absl::OkStatus();
   };
@@ -38,7 +36,7 @@ grpc::ServerUnaryReactor* MasterService::FetchEvents(Context* context,
     if (event_reservations_.Reserve(*request, clock_.SteadyNow())) {
       ReadEvents(machine_, *request, proposer_.NowMs(), *response);
     }
-    response->set_records_failures(proposer_.feature_level() >= kStoredEventsLevel);
+    response->set_records_failures(true);  // endpoints of 1.1 read it
     if (response->events().empty()) event_reservations_.Release(*request);
     answer.Finish(absl::OkStatus());
   };
@@ -56,10 +54,6 @@ grpc::ServerUnaryReactor* MasterService::AcknowledgeEvents(
     Context* context, const v1::AcknowledgeEventsRequest* request,
     v1::AcknowledgeEventsResponse* /*response*/) {
   return AsLeader(context, CheckAcknowledgement(*request), [this, request](UnaryAnswer answer) {
-    if ((request->discard_all() || !request->failed().empty()) &&
-        proposer_.feature_level() < kStoredEventsLevel) {
-      return answer.Finish(InvalidArgument("failed and discard_all require feature level 12"));
-    }
     ProposeAll(proposer_, PlanAcknowledgement(machine_, *request),
                [this, answer = std::move(answer)](const ProposedResults& results) mutable {
                  for (const absl::StatusOr<mlog::Result>& result : results) {

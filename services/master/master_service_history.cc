@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "common/raft/level_rules.h"
 #include "common/types/error.h"
 #include "common/types/history.h"
 #include "services/master/leader/object_reads.h"
@@ -18,20 +17,10 @@
 
 namespace ballast::master {
 
-template <typename Work>
-grpc::ServerUnaryReactor* MasterService::WithHistory(Context* context, const absl::Status& checked,
-                                                     Work work) {
-  return AsLeader(context, checked, [this, work = std::move(work)](UnaryAnswer answer) mutable {
-    const absl::Status level = CheckRequiredLevel(kHistoryLevel, proposer_.log()->state());
-    if (!level.ok()) return answer.Finish(level);
-    work(std::move(answer));
-  });
-}
-
 grpc::ServerUnaryReactor* MasterService::ListDeleted(Context* context,
                                                      const v1::ListDeletedRequest* request,
                                                      v1::ListDeletedResponse* response) {
-  return WithHistory(context, Check(*request), [this, request, response](UnaryAnswer answer) {
+  return AsLeader(context, Check(*request), [this, request, response](UnaryAnswer answer) {
     ScanBehindBarrier(std::move(answer), [this, request, response] {
       response->set_shards(ListedShards(machine_));
       return PlanDeletedPage(machine_, *request, *response);
@@ -59,7 +48,7 @@ grpc::ServerUnaryReactor* MasterService::GetHistory(Context* context,
                                                     v1::GetHistoryResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckSettingsKnown());
-  return WithHistory(context, checked, [this, request, response](UnaryAnswer answer) {
+  return AsLeader(context, checked, [this, request, response](UnaryAnswer answer) {
     ReadBehindBarrier(std::move(answer), [this, request, response] {
       const CommandContext now = ContextNow();
       ReadHistory(machine_, *request, now.wall_unix_ms, now.grace_ms, *response);
@@ -72,7 +61,7 @@ grpc::ServerUnaryReactor* MasterService::GetHistory(Context* context,
 grpc::ServerUnaryReactor* MasterService::GetReplicationBacklog(
     Context* context, const v1::GetReplicationBacklogRequest* request,
     v1::GetReplicationBacklogResponse* response) {
-  return WithHistory(context, Check(*request), [this, request, response](UnaryAnswer answer) {
+  return AsLeader(context, Check(*request), [this, request, response](UnaryAnswer answer) {
     const auto read = [this, request, response] {
       ReadReplicationBacklog(machine_, *request, *response);
       response->set_shards(ListedShards(machine_));
@@ -105,7 +94,7 @@ grpc::ServerUnaryReactor* MasterService::FetchPendingKeys(
     leader().reservations.Fetch(*request, clock_.SteadyNow(), ContextNow().wall_unix_ms, *response);
     return absl::OkStatus();
   };
-  return WithHistory(context, Check(*request), [this, request, read](UnaryAnswer answer) {
+  return AsLeader(context, Check(*request), [this, request, read](UnaryAnswer answer) {
     AfterPrefetch(PlanPendingPrefetch(machine_, *request), std::move(answer),
                   [this, read](UnaryAnswer loaded) { ReadBehindBarrier(std::move(loaded), read); });
   });
@@ -114,7 +103,7 @@ grpc::ServerUnaryReactor* MasterService::FetchPendingKeys(
 grpc::ServerUnaryReactor* MasterService::AcknowledgePendingKeys(
     Context* context, const v1::AcknowledgePendingKeysRequest* request,
     v1::AcknowledgePendingKeysResponse* /*response*/) {
-  return WithHistory(context, Check(*request), [this, request](UnaryAnswer answer) {
+  return AsLeader(context, Check(*request), [this, request](UnaryAnswer answer) {
     const absl::Status applicable = CheckApplicable(machine_, *request);
     if (!applicable.ok()) return answer.Finish(applicable);
     ProposeAll(proposer_, PlanAcknowledgement(machine_, *request, ContextNow().wall_unix_ms),

@@ -2,10 +2,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/raft/level_rules.h"
-#include "common/types/unbucketed.h"
 #include "services/master/leader/object_reads.h"
-#include "services/master/leader/propose_all.h"
 #include "services/master/master_service_calls.h"
 #include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/requests.h"
@@ -62,10 +59,6 @@ grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
                                                         const v1::SetBucketRulesRequest* request,
                                                         v1::SetBucketRulesResponse* response) {
   const auto work = [this, request, response](UnaryAnswer answer) {
-    if (request->bucket() == kUnbucketed) {
-      const absl::Status level = CheckRequiredLevel(kUnbucketedLevel, proposer_.log()->state());
-      if (!level.ok()) return answer.Finish(level);
-    }
     mlog::Command command;
     if (request->rules().has_undo()) {
       const CommandContext now = ContextNow();
@@ -73,37 +66,13 @@ grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
       command.mutable_undo()->set_default_window_ms(now.grace_ms);
     }
     if (request->has_write_epoch()) command.set_write_epoch(request->write_epoch());
-    if (proposer_.feature_level() >= kSpaceSavingLevel) {
-      *command.mutable_set_group_rules() = ToRules(*request);
-      return proposer_.Propose(std::move(command),
-                               [this, response, answer = std::move(answer)](
-                                   const absl::StatusOr<mlog::Result>& result) mutable {
-                                 if (!result.ok())
-                                   return answer.Finish(rpcs_.WithHint(result.status()));
-                                 *response->mutable_shards() = result->shards();
-                                 answer.Finish(ToStatus(*result));
-                               });
-    }
-    *command.mutable_set_bucket_rules() = ToRules(*request);
-    std::vector<mlog::Command> commands;
-    std::vector<uint32_t> shards;
-    machine_.ForEachShard([&](const Shard& shard) {
-      if (!shard.serving()) return;
-      shards.push_back(shard.id().value());
-      commands.emplace_back(command).set_shard(shards.back());
+    *command.mutable_set_group_rules() = ToRules(*request);
+    proposer_.Propose(std::move(command), [this, response, answer = std::move(answer)](
+                                              const absl::StatusOr<mlog::Result>& result) mutable {
+      if (!result.ok()) return answer.Finish(rpcs_.WithHint(result.status()));
+      *response->mutable_shards() = result->shards();
+      answer.Finish(ToStatus(*result));
     });
-    ProposeAll(proposer_, std::move(commands),
-               [this, response, shards = std::move(shards),
-                answer = std::move(answer)](const ProposedResults& results) mutable {
-                 for (size_t i = 0; i < results.size(); ++i) {
-                   if (!results[i].ok()) return answer.Finish(rpcs_.WithHint(results[i].status()));
-                   if (results[i]->reason() == v1::REASON_WRONG_GROUP)
-                     continue;  // it has just left
-                   if (results[i]->code() != 0) return answer.Finish(ToStatus(*results[i]));
-                   response->add_shards(shards[i]);
-                 }
-                 answer.Finish(absl::OkStatus());
-               });
   };
   return AsLeader(context, CheckBucketRules(ToRules(*request)), work);
 }

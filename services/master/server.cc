@@ -31,6 +31,7 @@
 #include "common/rpc/shardctl_watcher.h"
 #include "common/store/rocks_store.h"
 #include "common/types/error.h"
+#include "common/types/migrations.h"
 #include "services/master/direct_calls.h"
 #include "services/master/group_publisher.h"
 #include "services/master/grpc_shard_peers.h"
@@ -45,6 +46,7 @@
 #include "services/master/metadata/restore_sessions.h"
 #include "services/master/metadata/shard_rebase.h"
 #include "services/master/migration_service.h"
+#include "services/master/migrations/reserved_values.h"
 
 namespace ballast::master {
 namespace {
@@ -64,10 +66,21 @@ uint64_t CacheBytesOf(const Options& options) {
                                   : ProcessMemoryBudget().metadata_cache_bytes;
 }
 
+store::StoreOpener DatabaseOpener(uint64_t cache_bytes, store::RunOfKey run_of) {
+  return [open = store::RocksOpener(cache_bytes, run_of, kSpacerKeys)](const auto& directory,
+                                                                       absl::string_view catalog) {
+    absl::StatusOr<std::shared_ptr<store::OrderedStore>> opened = open(directory, catalog);
+    if (const size_t added = opened.ok() ? DuplicateReservedValues(**opened) : 0; added > 0) {
+      LogMigrationFinished(MigrationId::kDuplicateReservedValues, absl::StrCat(added, " records"));
+    }
+    return opened;
+  };
+}
+
 std::unique_ptr<StateMachine> MakeOfflineMachine(const MemberIdentity& identity) {
   return std::make_unique<MasterMachine>(
       identity.group, identity.shard_count,
-      store::RocksOpener(ProcessMemoryBudget().metadata_cache_bytes, nullptr, kSpacerKeys));
+      DatabaseOpener(ProcessMemoryBudget().metadata_cache_bytes, nullptr));
 }
 
 }  // namespace
@@ -164,7 +177,7 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
       readers_(std::make_unique<ThreadPool>("master-read",
                                             std::min(kReadThreads, 4 * ProcessCpuCount()))),
       machine_(identity().group, identity().shard_count,
-               store::RocksOpener(CacheBytesOf(options), RunOfDatabaseKey, kSpacerKeys)),
+               DatabaseOpener(CacheBytesOf(options), RunOfDatabaseKey)),
       peers_(std::make_unique<GrpcShardPeers>(*executor_, identity().cluster_id, options.shardctl)),
       member_(*executor_, RealClock(), machine_,
               {.cluster_id = identity().cluster_id,

@@ -11,7 +11,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/types/buckets.h"
-#include "common/types/feature_level.h"
 #include "services/master/metadata/version_commands.h"
 #include "tests/sim/seeds.h"
 
@@ -42,7 +41,7 @@ void HistoryWorld::Fail(const std::string& rule, const std::string& text) {
 }
 
 mlog::Result HistoryWorld::Propose(mlog::Command command) {
-  master::FitVersionOptions(kFeatureLevelSupported, command);
+  master::CompleteVersionOptions(command);
   mlog::Result result = groups_.Apply(command);
   if (SimLogs()) {
     std::cerr << groups_.now_ms << " " << command.ShortDebugString() << " -> "

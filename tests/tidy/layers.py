@@ -20,7 +20,9 @@ SECURITY = r"common/security/"
 ANY = r""
 
 # Rooms of services/master, lowest first; `leader/`, which drives them, comes after them.
-MASTER_ROOMS = ("metadata", "fleet", "maintenance")
+MASTER_ROOMS = ("metadata", "fleet", "maintenance", "migrations")
+# An old log replays into these, so they are below `metadata/`.
+OLD_EVENT_QUEUES = r"services/master/migrations/event_queues"
 # Directories of gateway/s3, lowest first.
 S3_LAYERS = ("http", "policy", "crypto", "model", "vault", "auth", "body", "oidc", "ldap", "brokers", "admission", "api")
 S3_CORE = r"gateway/s3/"
@@ -76,8 +78,9 @@ RULES = [
     (r"common/security/", [BASE, TYPES, ENV, SECURITY, MESSAGES]),
     (r"common/rpc/", [BASE, TYPES, ROUTING, ENV, SECURITY, RPC, MESSAGES, STUBS]),
     (r"common/metrics/", [r"common/", MESSAGES]),
+    (OLD_EVENT_QUEUES, [BASE, TYPES, MESSAGES, OLD_EVENT_QUEUES]),
     *[(rf"services/master/{room}/",
-       [BASE, TYPES, ROUTING, RAFT_INTERFACES, MESSAGES,
+       [BASE, TYPES, ROUTING, RAFT_INTERFACES, MESSAGES, OLD_EVENT_QUEUES,
         *[rf"services/master/{r}/" for r in MASTER_ROOMS[:MASTER_ROOMS.index(room) + 1]]])
       for room in MASTER_ROOMS],
     (r"services/master/leader/",

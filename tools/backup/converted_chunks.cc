@@ -10,6 +10,7 @@
 #include "services/chunkserver/store/container_file.h"
 #include "services/chunkserver/store/label_store.h"
 #include "services/master/maintenance/stray_bundles.h"
+#include "services/master/migrations/unlabelled_stripes.h"
 
 namespace ballast::backup {
 namespace {
@@ -106,7 +107,9 @@ std::set<uint64_t> ConvertedChunks::Find(const master::Shard& shard,
   });
   ReadUnknown(shard, unknown);
   std::set<uint64_t> converted;
-  for (const auto& command : master::PlanAdoptions(shard.id(), lost, unknown.strays)) {
+  auto adoptions = master::PlanAdoptions(shard.id(), lost, unknown.strays);
+  master::AddUnlabelledAdoptions(shard.id(), lost, unknown.strays, adoptions);
+  for (const auto& command : adoptions) {
     converted.insert(ChunkHandle(command.convert_chunk().handle()).sequence());
   }
   const auto is_absent = [&](uint64_t sequence) {

@@ -38,7 +38,6 @@ struct ServerView {
   bool overfull = false;       // it reports more used bytes than its capacity, which was lowered
   std::string domain = {};     // what fails together, for fragments: the zone, or else the host
   uint64_t available_bytes = UINT64_MAX;  // the longest chunk that it would accept
-  bool derives_bundles = true;            // false: it runs an older release
 
   // Of what planners count as used; a server without capacity is full.
   double fill_pct() const {

@@ -148,7 +148,6 @@ ClusterView Fleet::MakeView() const {
         server.available_bytes =
             std::max(AvailableBytes(index), kReplicaOverheadBytes) - kReplicaOverheadBytes;
       }
-      server.derives_bundles = report->supports_views;
       server.utilization_pct = report->utilization_pct;
       server.overfull = report->used_bytes > report->capacity_bytes;
       server.accepts =
@@ -291,15 +290,6 @@ uint64_t Fleet::AvailableBytes(ServerIndex server) const {
   const ServerReport* const report = FindReport(server);
   return report != nullptr && report->available_bytes.has_value() ? *report->available_bytes
                                                                   : FreeBytes(server);
-}
-
-bool Fleet::AllSupportViews() const {
-  const auto supports = [this](const v1::RegisteredServer& server) {
-    const ServerReport* const report = FindReport(IndexOf(server));
-    return (report != nullptr && report->supports_views) || server.no_placement() ||
-           liveness.state(IndexOf(server)) == LivenessState::kDead;
-  };
-  return directory_.known() && absl::c_all_of(directory_.registry().servers(), supports);
 }
 
 ServerCensus Fleet::Census() const {

@@ -40,9 +40,7 @@ struct ServerReport {
   std::string address;
   uint64_t device_id = 0;
   std::optional<uint64_t> available_bytes = std::nullopt;
-  bool supports_stripes = false;
   uint64_t compacting_bytes = 0;
-  bool supports_views = false;
   std::optional<uint64_t> chunk_bytes = std::nullopt;
   uint64_t garbage_bytes = 0;
   friend bool operator==(const ServerReport&, const ServerReport&) = default;
@@ -98,8 +96,6 @@ class Fleet {
   // What the server would accept by its own account, which leaves out the space that it keeps free on
   // its file system and knows of no promises. FreeBytes if it does not report that.
   uint64_t AvailableBytes(ServerIndex server) const;
-  // Every server that is not dead has reported that it handles views and bundles.
-  bool AllSupportViews() const;
   // `bytes` will probably be written to `server`: counted as used until that shows in its reports,
   // or for three heartbeat intervals.
   void Promise(ServerIndex server, uint64_t bytes, SteadyTime now);

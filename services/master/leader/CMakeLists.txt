@@ -30,6 +30,7 @@ ballast_library(master_leader
     leader.cc
     maintenance_report.cc
     member.cc
+    migration_loop.cc
     move_call.cc
     object_reads.cc
     proposer.cc
@@ -46,4 +47,4 @@ ballast_library(master_leader
     write_placement.cc
     write_replies.cc
   ALONE propose_all.cc
-  DEPS master_maintenance common_env)
+  DEPS master_migrations common_env)

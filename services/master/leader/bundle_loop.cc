@@ -153,7 +153,8 @@ void BundleLoop::Step() {
   }
   const Conditions conditions = Survey();
   traffic_ = conditions.hurries ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE;
-  obstacle_ = WhyNotBegin(conditions.hurries);
+  // Repair may be waiting for the same space.
+  obstacle_ = leader_.conversions.WhyNotBegin(/*yields_to_repair=*/!conditions.hurries);
   if (!finder_.has_noted_bundles()) BeginSome(conditions);
   leader_.commands.Flush();
   if (obstacle_.empty() && conditions.lacks_disks)
@@ -193,16 +194,6 @@ BundleLoop::Conditions BundleLoop::Survey() const {
   conditions.may_grow |= available > capacity / kFreeForCostlierOneIn;
   conditions.lacks_disks = disks < leader_.conversions.policy().ProfileOfBucket("").fragments();
   return conditions;
-}
-
-std::string BundleLoop::WhyNotBegin(bool hurries) const {
-  if (leader_.proposer().feature_level() < kSpaceSavingLevel)
-    return "a master runs an older release";
-  // Repair may be waiting for the same space.
-  if (std::string why = leader_.conversions.WhyNotBegin(/*yields_to_repair=*/!hurries);
-      !why.empty())
-    return why;
-  return leader_.fleet.AllSupportViews() ? "" : "a chunk server runs an older release";
 }
 
 bool BundleLoop::MayChange(ShardId shard) const {
@@ -367,9 +358,8 @@ void BundleLoop::Describe(v1::ProtectionState& state, std::set<ShardId>& unfinis
   state.set_chunks_converted(state.chunks_converted() + totals_.chunks_converted());
   state.set_bytes_converted(state.bytes_converted() + totals_.bytes_converted());
   state.set_conversions_failed(state.conversions_failed() + totals_.conversions_failed());
-  // Until an upgrade is complete, small chunks are stored as they should be.
-  state.set_bundles(leader_.proposer().feature_level() >= kSpaceSavingLevel);
-  if (!state.bundles() || (finder_.idle() && planner_.idle())) return;
+  state.set_bundles(true);  // programs of 1.1 read it
+  if (finder_.idle() && planner_.idle()) return;
   const SteadyTime now = leader_.Now();
   const absl::Duration steady = interval() * kSteadyIntervals;
   state.set_converting(!commits_.HasLasted(steady, now) && !deaths_.HasLasted(steady, now));

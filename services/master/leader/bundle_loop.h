@@ -94,7 +94,6 @@ class BundleLoop {
   void Step();
   void StepDrains();
   Conditions Survey() const;
-  std::string WhyNotBegin(bool hurries) const;
   void BeginSome(const Conditions& conditions);
   bool IsDue(const BundleDrainQueue::Drain& drain, const Conditions& conditions);
   void BeginForming(BundleGroup group);

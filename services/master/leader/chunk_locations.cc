@@ -71,7 +71,7 @@ ServerLocations HoldersOfOtherPieces(const ChunkTable& table, const Bundle& bund
 
 ServerLocations AssemblersAmong(ServerLocations servers, const PlacementView& view) {
   absl::c_stable_partition(servers, TrustedIn(view));
-  return view.ViewServers(std::move(servers));
+  return servers;
 }
 
 template <typename Parts>
@@ -103,7 +103,7 @@ void LocateChunk(const ChunkTable& table, ChunkHandle chunk, const PlacementView
       AppendLocations(AssemblersAmong(HoldersOfFragments(stripe), view), *info.mutable_replicas());
     } else if (reader.with_stripes) {
       *info.mutable_stripe() = std::move(stripe);
-    } else {  // whoever holds a fragment runs a release that assembles stripes
+    } else {
       AppendLocations(HoldersOfFragments(stripe), *info.mutable_replicas());
     }
     return;
@@ -117,18 +117,7 @@ void LocateChunk(const ChunkTable& table, ChunkHandle chunk, const PlacementView
       !reader.with_content && !others.empty() && absl::c_none_of(holders, TrustedIn(view));
   if (needs_view || avoids_holders) {
     holders.insert(holders.end(), others.begin(), others.end());
-    auto* servers = info.mutable_replicas();
-    if (!needs_view && reader.with_stripes) {
-      // This reader asks only for stored bytes, and refuses a chunk whose handle changes.
-      ErasureProfile().CopyTo(*info.mutable_stripe());
-      info.mutable_stripe()->set_length_bytes(info.length_bytes());
-      info.mutable_stripe()->set_crc32c(info.crc32c());
-      v1::Stripe::Fragment& fragment = *info.mutable_stripe()->add_fragments();
-      fragment.set_handle(ViewOf(chunk).value());
-      fragment.set_crc32c(info.crc32c());
-      servers = fragment.mutable_replicas();
-    }
-    return AppendLocations(AssemblersAmong(std::move(holders), view), *servers);
+    return AppendLocations(AssemblersAmong(std::move(holders), view), *info.mutable_replicas());
   }
   for (v1::ReplicaLocation& holder : holders) *info.add_replicas() = std::move(holder);
   if (!others.empty() && (reader.with_content || !reader.with_stripes)) {

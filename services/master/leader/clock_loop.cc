@@ -69,9 +69,9 @@ WallReading ClockLoop::Read() const {
 }
 
 void ClockLoop::Tick() {
-  const bool logs = proposer_.leading() && proposer_.feature_level() >= kDowntimeLevel;
+  const bool logs = proposer_.leading();
   if (logs && !proposing_) Observe(/*confirmed=*/false, [](const absl::Status&) {});
-  // A new store gets its shards and its feature level just after the election.
+  // A new store gets its shards just after the election.
   const bool is_starting = (!logs || positions_.empty()) && proposer_.AwakeMs() < 10'000;
   tick_.After(is_starting ? kClockTick / 20 : kClockTick);
 }
@@ -130,7 +130,7 @@ v1::GetGroupClockResponse ClockLoop::Describe(uint64_t default_window_ms) {
   const WallReading wall = Read();
   response.set_unix_ms(absl::ToUnixMillis(wall.time));
   response.set_synchronized(wall.synchronized);
-  response.set_counts_downtime(proposer_.feature_level() >= kDowntimeLevel);
+  response.set_counts_downtime(true);  // endpoints of 1.1 read it
   const uint64_t now_ms = proposer_.NowMs();
   machine_.ForEachShard([&](const Shard& shard) {
     if (!shard.serving()) return;

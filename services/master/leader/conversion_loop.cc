@@ -49,7 +49,7 @@ ConversionLoop::ConversionLoop(Leader& leader)
 // --- events --------------------------------------------------------------------------------------
 
 void ConversionLoop::UpdatePolicy() {
-  if (!tracker_.Update(leader_.fleet, leader_.proposer().feature_level(), leader_.Now())) return;
+  if (!tracker_.Update(leader_.fleet, leader_.Now())) return;
   ++policy_changes_;
   queue_.clear();
   to_retry_.clear();
@@ -150,7 +150,6 @@ void ConversionLoop::Find() {
 }
 
 std::string ConversionLoop::WhyNotBegin(bool yields_to_repair) const {
-  if (!may_make_stripes()) return tracker_.why_no_stripes();
   if (std::string why = leader_.repair.WhyNotRebalance(); !why.empty()) return why;
   if (tracker_.provisional()) return "a disk has not reported yet: start it or remove it";
   const bool repairs = leader_.copies.scheduler.loads(CopyBudget::kRepair).under_way() > 0;
@@ -168,7 +167,7 @@ const ChunkTable* ConversionLoop::TableOf(ChunkHandle chunk) const {
 
 // This is repair, so it does not wait for other repairs, which may be failing because of the same parity.
 void ConversionLoop::BeginRecodes() {
-  if (!may_make_stripes() || leader_.Now() < recode_at_) return;
+  if (leader_.Now() < recode_at_) return;
   for (auto it = to_recode_.begin(); it != to_recode_.end() && attempts_.size() < AttemptsMax();) {
     const auto [chunk, first_fragment] = *it;
     const ChunkTable* const table = TableOf(chunk);
@@ -409,7 +408,7 @@ v1::ProtectionState ConversionLoop::State() const {
   }
   std::map<ErasureProfile, ChunkTable::LayoutCount> sums;
   for (const ShardId shard : leader_.catalog().owned_shards()) {
-    // From feature level 13 on, LayoutUsage also counts the smaller chunks that are in bundles.
+    // LayoutUsage also counts the smaller chunks that are in bundles.
     const ChunkTable& table = *leader_.catalog().chunks(shard);
     for (const auto* const counts : {&table.layouts(), &table.bundled()}) {
       for (const auto& [profile, count] : *counts) {
@@ -442,7 +441,7 @@ v1::ProtectionState ConversionLoop::State() const {
       static_cast<uint32_t>(std::min(total, unfinished.size() + planner_.shards_left())));
   state.set_converting(state.converting() || state.shards_left() > 0 || !planner_.idle() ||
                        proposed_ > 0);
-  if (state.shards_left() > 0 || !may_make_stripes()) {
+  if (state.shards_left() > 0) {
     const std::string why = WhyNotBegin();
     if (!why.empty() || !last_error_.empty())
       state.set_waiting_for(why.empty() ? last_error_ : why);

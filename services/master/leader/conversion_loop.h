@@ -30,7 +30,6 @@ class ConversionLoop {
   void Tick();
   void UpdatePolicy();
   const ProtectionPolicy& policy() const { return tracker_.policy(); }
-  bool may_make_stripes() const { return tracker_.why_no_stripes().empty(); }
 
   void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation);
   void OnShardReplaced(ShardId shard);

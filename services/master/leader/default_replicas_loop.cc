@@ -56,15 +56,12 @@ std::optional<mlog::Command> PlanDraftReplicas(const Shard& shard, const v1::Reg
 
 void DefaultReplicasLoop::Tick() {
   const ServerDirectory& directory = leader_.fleet.directory();
-  if (busy_ || !directory.known() || directory.recalled() ||
-      leader_.proposer().feature_level() < kReplicaSourceLevel) {
-    return;
-  }
+  if (busy_ || !directory.known() || directory.recalled()) return;
   std::optional<mlog::Command> command =
       planner_.Plan(leader_.machine(), directory.registry(), kFollowVisitsMax);
   const bool retry_due = leader_.Now() >= retry_damaged_at_;
   // No counter shows outdated drafts, so they are examined only after a change and with each retry.
-  if ((changed_ > 0 || retry_due) && leader_.proposer().feature_level() >= kDraftReplicasLevel) {
+  if (changed_ > 0 || retry_due) {
     leader_.machine().ForEachShard([&](const Shard& shard) {
       if (!command.has_value() && shard.owned())
         command = PlanDraftReplicas(shard, directory.registry());

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "common/types/history.h"
 #include "services/master/leader/leader.h"
 #include "services/master/maintenance/reclaimable_space.h"
 
@@ -87,8 +86,7 @@ bool HeadroomKeeper::Admit(absl::Span<const PlacementCandidate> candidates, size
   const auto has_headroom = [this](const PlacementCandidate& disk) {
     return leader_.fleet.AvailableBytes(disk.server) >= HeadroomBytes(disk.capacity_bytes);
   };
-  if (absl::c_all_of(candidates, has_headroom) ||
-      leader_.proposer().feature_level() < kHistoryLevel) {
+  if (absl::c_all_of(candidates, has_headroom)) {
     exhausted_since_.clear();
     return true;
   }

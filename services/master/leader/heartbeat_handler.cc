@@ -44,6 +44,10 @@ absl::Status CheckFields(const v1::Heartbeat& heartbeat, bool is_unary) {
   if (heartbeat.no_beat()) {
     return absl::OkStatus();  // what it says of the server is not looked at
   }
+  // Chunk servers use streams. A unary heartbeat is relayed for a server that gets no commands for bundles.
+  if (!is_unary && !heartbeat.supports_views()) {
+    return InvalidArgument("this chunk server is older than release 1.1: upgrade it");
+  }
   if (heartbeat.health() < v1::SERVER_HEALTH_OK || heartbeat.health() > v1::SERVER_HEALTH_FAILED) {
     return InvalidArgument("a heartbeat needs a valid health value");
   }
@@ -67,8 +71,6 @@ ServerReport ReportOf(const v1::Heartbeat& heartbeat, const std::string& address
   report.health_text = heartbeat.health_text();
   report.address = address;
   report.device_id = heartbeat.device_id();
-  report.supports_stripes = heartbeat.supports_stripes();
-  report.supports_views = heartbeat.supports_views();
   report.compacting_bytes = std::min(heartbeat.compacting_bytes(), report.used_bytes);
   if (heartbeat.has_chunk_bytes()) {
     report.chunk_bytes = std::min(heartbeat.chunk_bytes(), report.used_bytes);

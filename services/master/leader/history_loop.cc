@@ -9,8 +9,6 @@
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
-#include "common/types/events.h"
-#include "common/types/history.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/metadata/kept_windows.h"
 
@@ -106,10 +104,7 @@ void HistoryLoop::PlanFor(const Shard& shard, bool needs_space,
                                       kExpiryDelayMs, shard.clock_periods()))) {
     add().mutable_expire_deleted()->set_default_window_ms(ends_default ? 0 : *default_window_ms_);
   }
-  if (proposer_.feature_level() >= kStoredEventsLevel &&
-      (!shard.events().queues().empty() || shard.stored_events().HasDiscarded())) {
-    add().mutable_maintain_events();
-  }
+  if (shard.stored_events().HasDiscarded()) add().mutable_maintain_events();
   for (const auto& [id, target] : shard.targets()) {
     const bool scans = target.scan() != mlog::TargetState::SCAN_UNSPECIFIED &&
                        target.keys() - target.failing_keys() < kScanAheadKeys;
@@ -120,13 +115,9 @@ void HistoryLoop::PlanFor(const Shard& shard, bool needs_space,
 }
 
 void HistoryLoop::RunRound() {
-  if (proposing_ || !running_ || !proposer_.leading() || proposer_.feature_level() < kHistoryLevel)
-    return;
+  if (proposing_ || !running_ || !proposer_.leading()) return;
   const bool needs_space = NeedsSpace();
   std::vector<mlog::Command> commands;
-  if (proposer_.feature_level() >= kSpaceSavingLevel && machine_.RepeatsRules()) {
-    commands.emplace_back().mutable_set_group_rules();
-  }
   for (uint32_t looked = 0;
        looked < machine_.shard_count() && commands.size() < kHistoryCommandsMax; ++looked) {
     const Shard* const shard = machine_.FindShard(next_);

@@ -17,7 +17,7 @@
 namespace ballast::master {
 
 // While this node leads, drops deleted entries whose window is over or whose space the metadata needs, runs the
-// scans of replication targets, and converts and erases event queues.
+// scans of replication targets, and erases discarded event queues.
 // It proposes a few commands at a time, and the next ones when those are applied.
 // Each command checks again at apply, so a late or repeated one does no harm.
 //

@@ -162,6 +162,7 @@ void Leader::Tick() {
   commands.Flush();
   CorrectLocations();
   default_replicas.Tick();
+  migrations.Tick();
   sender.Tick();
   receiver.Step();
 }

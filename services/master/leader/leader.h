@@ -29,6 +29,7 @@
 #include "services/master/leader/history_loop.h"
 #include "services/master/leader/inherited_spares.h"
 #include "services/master/leader/maintenance_report.h"
+#include "services/master/leader/migration_loop.h"
 #include "services/master/leader/parity_adoption.h"
 #include "services/master/leader/placement_view.h"
 #include "services/master/leader/proposer.h"
@@ -168,6 +169,7 @@ class Leader final : public ChunkObserver {
   HeadroomKeeper headroom{*this};
   ExpiryLoop expiry;
   HistoryLoop history;
+  MigrationLoop migrations{context_.machine, context_.proposer};
   TargetReservations reservations;
   ShardSender sender;
   ShardReceiver receiver;

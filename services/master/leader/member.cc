@@ -174,34 +174,12 @@ bool Member::IsDoubted(ServerIndex server) const {
   return doubt != doubted_until_.end() && clock_.SteadyNow() < doubt->second;
 }
 
-Placement Member::ViewServers(Placement servers) const {
-  if (leader_ == nullptr || servers.empty()) return servers;
-  const auto is_older = [&](const auto& server) {
-    const ServerReport* const report =
-        leader_->fleet.FindReport(ServerIndex(server.server_index()));
-    return report != nullptr && !report->supports_views;
-  };
-  std::erase_if(servers, is_older);
-  for (const v1::RegisteredServer& server : directory_.registry().servers()) {
-    if (!servers.empty()) break;
-    if (!is_older(server) && !IsDoubted(ServerIndex(server.server_index()))) {
-      servers.push_back(leader_->fleet.LocationOf(server));
-    }
-  }
-  return servers;
-}
-
 bool Member::AwaitsFirstHeartbeats() const {
   return leader_ == nullptr || leader_->AwaitsFirstHeartbeats();
 }
 
 bool Member::MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers) const {
   return leader_ != nullptr && leader_->safety.MaySeal(write, servers, leader_->Now());
-}
-
-bool Member::SupportsViews() const {
-  return leader_ != nullptr && leader_->proposer().feature_level() >= kSpaceSavingLevel &&
-         leader_->fleet.AllSupportViews();
 }
 
 bool Member::MaySealStripe(absl::Span<const ServerIndex> servers) const {

@@ -90,11 +90,9 @@ class Member final : public PlacementView {
   const ProtectionPolicy& policy() const override;
   v1::Compression compression() const override;
   bool IsDoubted(ServerIndex server) const override;
-  Placement ViewServers(Placement servers) const override;
   Standing StandingOf(ServerIndex server) const override;
   bool AwaitsFirstHeartbeats() const override;
   bool MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers) const override;
-  bool SupportsViews() const override;
   bool MaySealStripe(absl::Span<const ServerIndex> servers) const override;
   void ReportBadReplica(ChunkHandle handle, absl::string_view server_id) override;
 

@@ -137,8 +137,7 @@ void ParityAdoption::RetryLater() {
 }
 
 bool ParityAdoption::CanDerive(ServerIndex server) const {
-  const ServerReport* const report = leader_.fleet.FindReport(server);
-  return report != nullptr && report->supports_views &&
+  return leader_.fleet.FindReport(server) != nullptr &&
          leader_.fleet.liveness.state(server) == LivenessState::kAlive;
 }
 

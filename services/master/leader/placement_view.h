@@ -60,17 +60,12 @@ class PlacementView {
   // The store's setting.
   virtual v1::Compression compression() const { return v1::COMPRESSION_UNSPECIFIED; }
 
-  // Whether all masters and chunk servers can handle new compressed chunks and bundles.
-  virtual bool SupportsViews() const { return false; }
-
   // Replicas of a chunk that can be read, best first. Empty: none now.
   virtual std::vector<v1::ReplicaLocation> ReadableReplicas(ChunkHandle handle,
                                                             const ChunkRecord& record) const = 0;
 
   // Whether reads that can do without this server should: it is suspect, or has lately failed a reader.
   virtual bool IsDoubted(ServerIndex /*server*/) const { return false; }
-  // Those of `servers` that serve views, or another server if all run an older release.
-  virtual Placement ViewServers(Placement servers) const { return servers; }
 
   // What became of a server to which something was written, as far as this leader knows.
   enum class Standing {

@@ -7,7 +7,6 @@
 
 #include "absl/algorithm/container.h"
 #include "common/types/server_place.h"
-#include "common/types/stripe.h"
 
 namespace ballast::master {
 
@@ -31,10 +30,6 @@ PolicyTracker::Topology PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
     const bool dead = fleet.liveness.state(server.server) == LivenessState::kDead;
     if (!dead) disk.last_seen = now;
     if (server.live && server.capacity_bytes > 0) disk.capacity_bytes = server.capacity_bytes;
-    const ServerReport* const report = fleet.FindReport(server.server);
-    if (server.live && report != nullptr && !report->supports_stripes) {
-      why_no_stripes_ = "a chunk server runs an older release";
-    }
     if (server.draining || now - disk.last_seen > outage_max) continue;
     domains[view.DomainAt(i)].push_back(disk.capacity_bytes);
     machines.emplace(view.DomainAt(i), HostOfAddress(directory.Find(server.server)->address()));
@@ -49,13 +44,11 @@ PolicyTracker::Topology PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
   return {std::move(domains), machines.size()};
 }
 
-bool PolicyTracker::Update(Fleet& fleet, FeatureLevel level, SteadyTime now) {
+bool PolicyTracker::Update(Fleet& fleet, SteadyTime now) {
   const ServerDirectory& directory = fleet.directory();
   if (!policy_.enabled()) policy_ = ProtectionPolicy(directory.settings().default_replicas());
   if (directory.settings().protections().empty()) return false;
   provisional_ = false;
-  why_no_stripes_ = level < kStripesLevel ? "a master runs an older release" : "";
-  if (level < kStripesLevel) return false;
   Topology topology = Survey(fleet, now);
   if (topology == topology_ && directory.registry().version() == registry_version_) return false;
   topology_ = std::move(topology);

@@ -3,10 +3,8 @@
 
 #include <cstdint>
 #include <map>
-#include <string>
 
 #include "common/base/steady_time.h"
-#include "common/types/feature_level.h"
 #include "services/master/fleet/fleet.h"
 #include "services/master/fleet/protection_policy.h"
 
@@ -23,12 +21,10 @@ class PolicyTracker {
  public:
   static constexpr int kOutageWindows = 240;
 
-  // True if the policy has changed. `level`: the group's feature level.
-  bool Update(Fleet& fleet, FeatureLevel level, SteadyTime now);
+  // True if the policy has changed.
+  bool Update(Fleet& fleet, SteadyTime now);
 
   const ProtectionPolicy& policy() const { return policy_; }
-  // Why no stripe may be made now; empty if they may.
-  const std::string& why_no_stripes() const { return why_no_stripes_; }
   // The capacity of a disk that counts is unknown, so the policy may still change.
   bool provisional() const { return provisional_; }
 
@@ -52,7 +48,6 @@ class PolicyTracker {
   Topology topology_;
   uint64_t registry_version_ = 0;
   ProtectionPolicy policy_;
-  std::string why_no_stripes_;
   bool provisional_ = false;
 };
 

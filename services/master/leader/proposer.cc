@@ -8,13 +8,11 @@
 
 #include "common/base/check.h"
 #include "common/raft/level_rules.h"
+#include "common/types/encryption_names.h"
 #include "common/types/error.h"
-#include "common/types/events.h"
-#include "common/types/inline_records.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/event_calls.h"
 #include "services/master/metadata/growth.h"
-#include "services/master/metadata/replica_source.h"
 #include "services/master/metadata/version_commands.h"
 
 namespace ballast::master {
@@ -34,30 +32,23 @@ absl::Status NotServing() {
   return NotReadyError("the master is starting or stopping", absl::Milliseconds(100));
 }
 
-// Prepares a command for a log at `level`. Below kReplicaSourceLevel it carries no source; from
-// there on it always does, and a count that names none was requested.
-void FitReplicaSource(FeatureLevel level, mlog::Command& command) {
-  // Here the source is the whole request, so it stays and a log below that level refuses it.
-  if (command.set_replication().replica_source() == mlog::REPLICA_SOURCE_DEFAULT) return;
-  if (level < kReplicaSourceLevel) return ClearReplicaSource(command);
-  const auto fit = [](auto& op) {
+// A count that names no source was requested. In the log, no source means that none was recorded.
+void CompleteReplicaSource(mlog::Command& command) {
+  const auto complete = [](auto& op) {
     if (op.replica_source() == mlog::REPLICA_SOURCE_UNSPECIFIED) {
       op.set_replica_source(mlog::REPLICA_SOURCE_EXPLICIT);
     }
   };
-  if (command.has_begin_write()) fit(*command.mutable_begin_write());
-  if (command.has_begin_upload()) fit(*command.mutable_begin_upload());
-  if (command.has_set_replication()) fit(*command.mutable_set_replication());
+  if (command.has_begin_write()) complete(*command.mutable_begin_write());
+  if (command.has_begin_upload()) complete(*command.mutable_begin_upload());
+  if (command.has_set_replication()) complete(*command.mutable_set_replication());
 }
 
-// Below this level no write epoch is raised and no date changes within a generation, so conditions
-// on them always hold and need not be logged.
-constexpr FeatureLevel kCommandConditionsLevel = 1;
-
-void FitCommandConditions(FeatureLevel level, mlog::Command& command) {
-  if (level >= kCommandConditionsLevel) return;
-  command.clear_write_epoch();
-  command.clear_if_modified_unix_ms();
+// The endpoints send the rule again once the group has its level.
+void FitEncryptedRule(FeatureLevel level, mlog::Command& command) {
+  if (level < kEncryptedRuleLevel && command.has_set_group_rules()) {
+    command.mutable_set_group_rules()->clear_encrypted();
+  }
 }
 
 }  // namespace
@@ -110,15 +101,14 @@ absl::Status Proposer::DeferIfReclaiming(absl::Status refusal) {
 }
 
 uint64_t Proposer::event_limit_bytes() const {
-  if (feature_level() < kStoredEventsLevel) return 0;
-  const ReplicatedLog::Room room = log_->room();
+  const ReplicatedLog::Room room = log_ == nullptr ? ReplicatedLog::Room() : log_->room();
   // A log that has not measured its disk yet reports 0.
   const bool measured = room.free_bytes != 0 || !room.growth.ok();
   return EventLimitBytes(measured ? room.free_bytes : std::numeric_limits<uint64_t>::max());
 }
 
-void Proposer::FitEventStorage(mlog::Command& command) {
-  if (feature_level() < kStoredEventsLevel || !MayQueueEvents(command)) return;
+void Proposer::SetEventStorage(mlog::Command& command) {
+  if (!MayQueueEvents(command)) return;
   const SteadyTime now = clock_.SteadyNow();
   if (!event_storage_planned_.has_value() ||
       now - *event_storage_planned_ >= kEventStorageInterval) {
@@ -132,13 +122,6 @@ void Proposer::Propose(mlog::Command command, Done done) {
   if (log_ == nullptr) {
     Refuse(std::move(done), NotServing());
     return;
-  }
-  // An older member would understand the command, but refuse the value and so diverge.
-  if (command.put_inline().value().size() > kInlineBytesMax) {
-    if (absl::Status level = CheckRequiredLevel(kInlineRecordsLevel, log_->state()); !level.ok()) {
-      Refuse(std::move(done), std::move(level));
-      return;
-    }
   }
   if (Grows(command)) {
     if (absl::Status room = log_->room().growth; !room.ok()) {
@@ -156,11 +139,11 @@ void Proposer::Propose(mlog::Command command, Done done) {
     Refuse(std::move(done), MakeError(detail, "too many commands wait for the log"));
     return;
   }
-  // While a raise is pending the log has the client retry, so that the source is recorded.
-  FitReplicaSource(log_->state().feature_level_proposed, command);
-  FitCommandConditions(log_->state().feature_level_proposed, command);
-  FitVersionOptions(log_->state().feature_level_proposed, command);
-  FitEventStorage(command);
+  CompleteReplicaSource(command);
+  CompleteVersionOptions(command);
+  // While a raise is pending the log has the client retry, so that the rule is recorded.
+  FitEncryptedRule(log_->state().feature_level_proposed, command);
+  SetEventStorage(command);
   waiting_.push_back({std::move(command), std::move(done)});
   if (std::exchange(flush_posted_, true)) return;
   // Behind the turns that are queued already: their commands share the entry.

@@ -64,7 +64,7 @@ class Proposer {
     return now_ms - awake_since_ms_;
   }
 
-  // How much each target of events may have queued. 0 below feature level 12.
+  // How much each target of events may have queued.
   uint64_t event_limit_bytes() const;
 
   void Propose(mlog::Command command, Done done);
@@ -80,7 +80,7 @@ class Proposer {
   // Turns METADATA_FULL into a retry while dropping deleted entries may make room.
   absl::Status DeferIfReclaiming(absl::Status refusal);
   // Tells a change where its events go.
-  void FitEventStorage(mlog::Command& command);
+  void SetEventStorage(mlog::Command& command);
 
   Executor& executor_;
   Clock& clock_;

@@ -22,7 +22,6 @@ constexpr size_t kNotedStep = 64;
 constexpr size_t kOffersMin = 16;
 constexpr size_t kShortWritesMax = 65536;
 constexpr size_t kShortWritesPerTick = 256;
-constexpr FeatureLevel kLostServersLevel = 1;
 
 // Servers without a zone are not grouped: nobody has said that they fail together.
 std::string MachineName(const v1::RegisteredServer& server) {
@@ -195,10 +194,7 @@ void RepairLoop::ReleaseBreaker() {
 }
 
 void RepairLoop::LogLostServers() {
-  if (logging_lost_ || lost_.lost() == leader_.machine().lost_servers() ||
-      leader_.proposer().feature_level() < kLostServersLevel) {
-    return;
-  }
+  if (logging_lost_ || lost_.lost() == leader_.machine().lost_servers()) return;
   mlog::Command command;
   mlog::Command::SetLostServers& op = *command.mutable_set_lost_servers();
   for (const ServerIndex server : lost_.lost()) {

@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "common/types/feature_level.h"
 #include "common/types/limits.h"
 
 namespace ballast::master {
@@ -36,7 +35,7 @@ std::optional<mlog::Result> SpareDrafts::TryBegin(const v1::BeginWriteRequest& r
   const mlog::Command::BeginWrite& begin = command.begin_write();
   if (!request.accepts_spare() || request.no_placement() || begin.upload_id() != 0 ||
       begin.chunk_count() == 0 || begin.chunk_count() > kSpareChunksMax ||
-      proposer_.feature_level() < kSpaceSavingLevel || !proposer_.log()->room().growth.ok()) {
+      proposer_.log() == nullptr || !proposer_.log()->room().growth.ok()) {
     return std::nullopt;
   }
   const Shard& shard = *machine_.FindShard(ShardId(command.shard()));

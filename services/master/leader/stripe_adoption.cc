@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/stripe_adoption.h"
 
+#include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/types/bundle.h"
+#include "common/types/migrations.h"
 #include "common/types/stripe.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/propose_all.h"
+#include "services/master/migrations/unlabelled_stripes.h"
 
 namespace ballast::master {
 namespace {
@@ -24,10 +27,7 @@ void StripeAdoption::Tick() {
   if (!search_.has_value() && !next_.has_value()) {
     const uint64_t quarantined = leader_.garbage.quarantine_digest();
     const std::pair round(leader_.fleet.liveness.transition_count(), quarantined);
-    if (quarantined == 0 || round_ == round || leader_.fleet.CountUnsettled() > 0 ||
-        leader_.proposer().feature_level() < kStripeAdoptionLevel) {
-      return;
-    }
+    if (quarantined == 0 || round_ == round || leader_.fleet.CountUnsettled() > 0) return;
     // Disks that were added after the backup are not in its registry, so a settled shard says nothing of them.
     if (!first_search_.has_value()) {
       first_search_ = leader_.Now() + 2 * leader_.fleet.liveness.limits().interval;
@@ -181,7 +181,13 @@ std::vector<std::pair<ServerIndex, ChunkHandle>> StripeAdoption::FragmentsToRead
 
 void StripeAdoption::Finish() {
   const ShardId shard = search_->shard;
-  std::vector<mlog::Command> commands = PlanAdoptions(shard, FindLost(shard), search_->strays);
+  const std::map<uint64_t, LostChunk> lost = FindLost(shard);
+  std::vector<mlog::Command> commands = PlanAdoptions(shard, lost, search_->strays);
+  const size_t unlabelled = AddUnlabelledAdoptions(shard, lost, search_->strays, commands);
+  if (unlabelled > 0 && !search_->checks.has_value()) {
+    LogMigrationRunning(MigrationId::kUnlabelledStripes,
+                        absl::StrCat(unlabelled, " stripes of shard ", shard.value()));
+  }
   if (!std::exchange(search_->unanswered, {}).empty()) round_.reset();
   const bool has_more = commands.size() > kAdoptionsPerSearchMax;
   if (has_more) commands.resize(kAdoptionsPerSearchMax);

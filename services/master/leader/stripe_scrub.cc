@@ -68,12 +68,8 @@ std::optional<ServerIndex> StripeScrub::CheckerOf(ChunkHandle chunk) const {
     complete &= !replicas.empty();
     if (!complete) return;
     const ServerIndex server(replicas.front().server_index());
-    const ServerReport* const report = leader_.fleet.FindReport(server);
     // On the server of the first parity, the check could be mistaken for that of its replica.
-    if (!pieces->bundle.has_value() ||
-        (report != nullptr && report->supports_views && named.FlagsOf(server) == 0)) {
-      checker = server;
-    }
+    if (!pieces->bundle.has_value() || named.FlagsOf(server) == 0) checker = server;
   });
   return complete ? checker : std::nullopt;
 }

@@ -78,7 +78,7 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
 std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
                                             ErasureProfile profile) {
   const StripeGeometry geometry{profile, request.chunk_bytes};
-  if (!profile.coded() || !geometry.valid() || !conversions.may_make_stripes()) return {};
+  if (!profile.coded() || !geometry.valid()) return {};
   std::vector<PlacementCandidate> candidates = fleet.Candidates(request.avoid_server_ids);
   bundles.KeepWorkingSpace(candidates);
   if (!headroom.Admit(candidates, profile.fragments())) return {};

@@ -98,8 +98,7 @@ bool ShouldCompress(const MasterMachine& machine, const PlacementView& view,
   if (shard == nullptr || IsReservedKey(key)) return false;
   const v1::master_log::BucketRules* const rules = shard->FindRules(BucketOfKey(key));
   const auto own = static_cast<v1::Compression>(rules == nullptr ? 0 : rules->compression());
-  return (own == v1::COMPRESSION_UNSPECIFIED ? view.compression() : own) == v1::COMPRESSION_ON &&
-         view.SupportsViews();
+  return (own == v1::COMPRESSION_UNSPECIFIED ? view.compression() : own) == v1::COMPRESSION_ON;
 }
 
 void FillBegun(ShardId shard, const v1::master_log::Result& result, uint32_t expiry_ms,

@@ -41,9 +41,7 @@ bool Conversion::OnResult(ServerIndex server, uint64_t command_id, const absl::S
     if (command_id == 0 || action.command_id != command_id || action.order.server != server) {
       return false;
     }
-    // Servers of older releases keep no labels.
-    action.done = status.ok() || (action.order.kind == Order::Kind::kLabel &&
-                                  ReasonOf(status) == v1::REASON_INVALID_ARGUMENT);
+    action.done = status.ok();
     if (!action.done) failure_.Update(status);
     return true;
   };

@@ -105,11 +105,10 @@ TargetSearch FindTargets(const ClusterView& view, const CopyLoads& loads, const 
                          const ChunkStatus& chunk, Predicate among) {
   TargetSearch search;
   const CopySlots limits = slots.For(chunk);
-  const bool derives_piece = chunk.bundled() && chunk.rebuildable();
   for (size_t i = 0; i < view.size(); ++i) {
     const ServerView& server = view.at(i);
     if (!server.accepts || server.draining || !among(server.server) ||
-        !MayHold(chunk, server.server) || (derives_piece && !server.derives_bundles)) {
+        !MayHold(chunk, server.server)) {
       continue;
     }
     search.any_may = true;

@@ -36,14 +36,24 @@ struct Stray {
   std::optional<v1::StripeLabel> label = std::nullopt;
 };
 
-// The commands that give lost chunks of one shard a stripe that can be read. The maps are by sequence.
-//
-// Fragments are recognized by their labels. Those of release 0.3 have none: all their data fragments and one
-// parity fragment must be present, with the chunk's length and checksum. Such a match is used only if it is
-// unambiguous, too unlikely to be a coincidence, and followed by a handle that is not a stray: a conversion
-// leaves that one unused, and an adoption releases it from quarantine.
+struct FoundStripe {
+  StripeLayout layout;
+  std::vector<uint32_t> checksums;  // of the fragments
+};
+
+// None if the label is invalid.
+std::optional<FoundStripe> StripeOfLabel(const v1::StripeLabel& label);
+
+// The command that gives a chunk this stripe; none if too few of its fragments are strays.
+std::optional<v1::master_log::Command> PlanAdoption(ShardId shard, uint64_t sequence,
+                                                    const LostChunk& chunk,
+                                                    const FoundStripe& found,
+                                                    const std::map<uint64_t, Stray>& strays);
+
+// The commands that give lost chunks of one shard a stripe that can be read. Fragments are recognized by
+// their labels. The maps are by sequence.
 std::vector<v1::master_log::Command> PlanAdoptions(ShardId shard,
-                                                   const std::map<uint64_t, LostChunk>& lost,
+                                                   std::map<uint64_t, LostChunk> lost,
                                                    const std::map<uint64_t, Stray>& strays);
 
 }  // namespace ballast::master

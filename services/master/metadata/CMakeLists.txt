@@ -21,7 +21,6 @@ ballast_library(master_metadata
     encryption_rules.cc
     event_backlog.cc
     event_calls.cc
-    event_queues.cc
     group_image.cc
     heat.cc
     history_calls.cc
@@ -75,4 +74,4 @@ ballast_library(master_metadata
     version_table.cc
     kept_ids.cc
     write_fence.cc
-  DEPS common_types common_routing common_raft_interface ballast_protos)
+  DEPS master_event_queues common_types common_routing common_raft_interface ballast_protos)

@@ -9,7 +9,6 @@
 #include "absl/algorithm/container.h"
 #include "common/base/status_macros.h"
 #include "common/base/varint_codec.h"
-#include "common/types/reserved_keys.h"
 #include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/lost_entries.h"
 
@@ -211,23 +210,6 @@ class GapFiller {
 
 bool IsInGap(const std::vector<store::Gap>& gaps, absl::string_view key) {
   return absl::c_any_of(gaps, [key](const store::Gap& gap) { return Covers(gap, key); });
-}
-
-void DuplicateReservedValues(store::OrderedStore& store) {
-  constexpr auto kAccess = store::OrderedStore::Access::kBulk;
-  constexpr int kEntriesMax = 20'000;  // the start waits
-  const auto spacer = store.Get(kSpacerKeys.substr(0, 1), kAccess);
-  if (!spacer.ok() || spacer->has_value()) return;
-  const std::string prefix = ListingPrefix(TableKind::kObjects, kReservedPrefix);
-  const auto cursor = store.NewCursor(EndOfPrefix(prefix), kAccess);
-  cursor->Seek(prefix);
-  for (int i = 0; i < kEntriesMax && cursor->valid(); ++i, cursor->Next()) {
-    const absl::string_view key = cursor->key();
-    const std::optional<std::string> record =
-        store.Get(RecordKey(TableOfListingKey(key), PositionOfListingKey(key)), kAccess)
-            .value_or(std::nullopt);
-    if (record.has_value() && *record != cursor->value()) store.Put(key, *record);
-  }
 }
 
 absl::StatusOr<SalvageLosses> FillGaps(store::OrderedStore& damaged,

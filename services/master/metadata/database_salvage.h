@@ -15,10 +15,6 @@ namespace ballast::master {
 // bounds the gap.
 inline constexpr absl::string_view kSpacerKeys = "op";
 
-// Version 1.0 stored the values of buckets, access keys and the like only once. Adds them to the listing
-// entries of such a database, as far as it is readable.
-void DuplicateReservedValues(store::OrderedStore& store);
-
 struct SalvageLosses {
   ObjectDatabase::LostValues values;
   std::set<TableId> auxiliary_tables;  // that lack records

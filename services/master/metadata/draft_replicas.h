@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "absl/strings/string_view.h"
-#include "common/types/feature_level.h"
 #include "services/master/metadata/draft_table.h"
 #include "services/master/metadata/replica_source.h"
 
@@ -12,10 +11,8 @@
 
 namespace ballast::master {
 
-// From this level on, generation 0 in FollowDefaultReplicas.versions names the drafts of a key.
-// Older members would skip it, so it must not be logged earlier.
-inline constexpr FeatureLevel kDraftReplicasLevel = 12;
-// What follows the key in such a position.
+// Generation 0 in FollowDefaultReplicas.versions names the drafts of a key. This follows the key in such a
+// position.
 inline constexpr absl::string_view kDraftsPositionSuffix("\0\xff\xff\xff\xff\xff\xff\xff\xff", 9);
 
 // The rule of a write or upload that is to follow `source`. A client that is still writing rejects

@@ -69,15 +69,9 @@ void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse&
   machine.ForEachShard([&](const Shard& shard) {
     if (!shard.serving()) return;
     for (const auto& [target, queue] : shard.events().queues()) {
-      EventBacklog& sum = backlogs[target];
       AddEvents(queue.events.size(), queue.bytes,
                 EventQueues::Parse(queue.events.begin()->second).unix_ms(), /*all_failing=*/false,
-                sum);
-      if (limit_bytes != 0) continue;
-      sum.set_full_shards(sum.full_shards() + (queue.full() ? 1 : 0));
-      sum.set_used_percent(
-          std::max(sum.used_percent(),
-                   static_cast<uint32_t>(100 * queue.bytes / EventQueues::kQueueBytesMax)));
+                backlogs[target]);
     }
     for (const auto& [number, state] : shard.stored_events().states()) {
       if (state.keys().removed()) continue;
@@ -88,21 +82,10 @@ void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse&
   for (auto& [target, backlog] : backlogs) {
     backlog.set_target(target);
     backlog.set_limit_bytes(limit_bytes);
-    if (limit_bytes != 0) {
-      backlog.set_used_percent(static_cast<uint32_t>(100 * backlog.bytes() / limit_bytes));
-    }
+    backlog.set_used_percent(static_cast<uint32_t>(100 * backlog.bytes() / limit_bytes));
     *response.add_backlogs() = std::move(backlog);
   }
   for (auto& [target, loss] : losses) *response.add_losses() = std::move(loss);
-}
-
-void HideQualifiedTargets(v1::GetEventBacklogResponse& response) {
-  const auto hide = [](auto& list) {
-    const auto qualified = [](const auto& one) { return !IsEventTargetName(one.target()); };
-    list.erase(std::remove_if(list.begin(), list.end(), qualified), list.end());
-  };
-  hide(*response.mutable_backlogs());
-  hide(*response.mutable_losses());
 }
 
 mlog::EventStorage PlanEventStorage(const MasterMachine& machine, uint64_t limit_bytes) {

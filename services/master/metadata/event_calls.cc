@@ -22,28 +22,22 @@ constexpr size_t kFetchedBytesMax = MiB(1);
 // The events of a key are posted one by one, and the next fetch waits for them.
 constexpr size_t kFetchedPerKeyMax = 64;
 
-// What a fetch takes from one shard's queue in memory, or from one order of the keys of its stored queue.
+// What a fetch takes from one order of the keys of a shard's queue.
 struct EventSource {
   const Shard* shard = nullptr;
-  const mlog::EventQueueState* stored = nullptr;  // null: in memory
+  const mlog::EventQueueState* stored = nullptr;
   PendingKeys::Queue order = PendingKeys::Queue::kFresh;
   uint64_t first_ms = 0;
   uint64_t until_ms = std::numeric_limits<uint64_t>::max();
-  size_t keys = 0;  // in memory: events
+  size_t keys = 0;
   size_t events_per_key = 1;
 };
 
 void AddEventSources(const Shard& shard, const v1::FetchEventsRequest& request, uint64_t now_ms,
                      std::vector<EventSource>& sources) {
   const bool only_retries = request.lane() == v1::FetchEventsRequest::LANE_RETRIES;
-  // Stored events are newer, so they wait for these.
-  if (const EventQueues::Queue* const queue = shard.events().Find(request.target())) {
-    if (only_retries) return;
-    sources.push_back({.shard = &shard,
-                       .first_ms = EventQueues::Parse(queue->events.begin()->second).unix_ms(),
-                       .keys = queue->events.size()});
-    return;
-  }
+  // Events that have yet to migrate are older than the stored ones, which wait for them.
+  if (shard.events().Find(request.target()) != nullptr) return;
   const mlog::EventQueueState* const state = shard.stored_events().Find(request.target());
   if (state == nullptr) return;
   const StoredEventQueue queue(shard.auxiliary(), *state);
@@ -83,15 +77,9 @@ std::vector<EventSource> PlanEventSources(const MasterMachine& machine,
 }
 
 // Calls `visit` until it returns false.
-void ReadEventSource(const EventSource& source, const std::string& target,
+void ReadEventSource(const EventSource& source,
                      absl::FunctionRef<bool(const mlog::QueuedEvent&)> visit) {
   size_t left = source.keys;
-  if (source.stored == nullptr) {
-    for (const auto& [sequence, bytes] : source.shard->events().Find(target)->events) {
-      if (!visit(EventQueues::Parse(bytes)) || --left == 0) break;
-    }
-    return;
-  }
   const StoredEventQueue queue(source.shard->auxiliary(), *source.stored);
   queue.ForEach(source.order, [&](uint64_t time_ms, absl::string_view key) {
     const std::optional<mlog::PendingRecord> record = queue.Find(key);
@@ -208,20 +196,13 @@ void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event)
   origin.set_request_id(queued.origin().request_id());
 }
 
-void ReadEvents(const MasterMachine& machine, const std::string& target,
-                v1::FetchEventsResponse& response) {
-  v1::FetchEventsRequest request;
-  request.set_target(target);
-  ReadEvents(machine, request, /*now_ms=*/0, response);
-}
-
 void ReadEvents(const MasterMachine& machine, const v1::FetchEventsRequest& request,
                 uint64_t now_ms, v1::FetchEventsResponse& response) {
   const std::vector<EventSource> sources = PlanEventSources(machine, request, now_ms);
   size_t total_bytes = 0;
   for (const EventSource& source : sources) {
     size_t bytes = 0;
-    ReadEventSource(source, request.target(), [&](const mlog::QueuedEvent& event) {
+    ReadEventSource(source, [&](const mlog::QueuedEvent& event) {
       FillEvent(source.shard->id(), event, *response.add_events());
       bytes += event.ByteSizeLong();
       return bytes < kFetchedBytesMax / sources.size();
@@ -241,7 +222,7 @@ std::vector<Prefetch> PlanEventPrefetch(const MasterMachine& machine,
   std::vector<Prefetch> plan;
   for (const EventSource& source : PlanEventSources(machine, request, now_ms)) {
     const AuxiliaryTable& table = source.shard->auxiliary();
-    if (source.stored == nullptr || table.records().database() == nullptr) continue;
+    if (table.records().database() == nullptr) continue;
     table.records().database()->TrimCache();
     plan.emplace_back(EventLoader(source, table));
   }

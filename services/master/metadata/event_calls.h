@@ -24,20 +24,17 @@ bool MayQueueEvents(const mlog::Command& command);
 // The limit falls as the disk fills, so any number of targets leave space for the rest of the metadata.
 uint64_t EventLimitBytes(uint64_t free_bytes);
 
-// `limit_bytes` is 0 below feature level 12, and `now_ms` the group time.
+// `limit_bytes` is an EventLimitBytes, and `now_ms` the group time.
 void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse& response,
-                      uint64_t limit_bytes = 0, uint64_t now_ms = 0);
-void HideQualifiedTargets(v1::GetEventBacklogResponse& response);
+                      uint64_t limit_bytes, uint64_t now_ms = 0);
 // Names the targets that have reached the limit.
 mlog::EventStorage PlanEventStorage(const MasterMachine& machine, uint64_t limit_bytes);
 
 // Also counts the group's copies of migrating shards that it does not serve, so some group counts each event.
 uint64_t CountHeldEvents(const MasterMachine& machine);
 
-// The oldest events of each shard and key, in equal shares: at most 1024, and about 1 MiB.
-void ReadEvents(const MasterMachine& machine, const std::string& target,
-                v1::FetchEventsResponse& response);
-// The same for the request's lane, at a group time.
+// The oldest events of each shard and key in the request's lane at a group time, in equal shares: at most
+// 1024, and about 1 MiB.
 void ReadEvents(const MasterMachine& machine, const v1::FetchEventsRequest& request,
                 uint64_t now_ms, v1::FetchEventsResponse& response);
 // What should run before that, so that it does not wait for a disk.

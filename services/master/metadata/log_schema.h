@@ -5,7 +5,7 @@
 
 namespace ballast::master {
 
-// The schema of master_log::Entry, with the feature level of every command and field.
+// The schema of master_log::Entry, with the feature levels of new commands and fields.
 const CommandSchema& LogSchema();
 
 }  // namespace ballast::master

@@ -53,7 +53,6 @@ absl::StatusOr<std::shared_ptr<ObjectDatabase>> ObjectDatabase::Open(
     ASSIGN_OR_RETURN(catalog, database->Restore(*image));
   }
   ASSIGN_OR_RETURN(database->store_, opener(directory, catalog));
-  if (database->store_->IsSoleCopy()) DuplicateReservedValues(*database->store_);
   return database;
 }
 

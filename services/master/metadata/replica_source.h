@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "common/types/feature_level.h"
 #include "protos/master_log.pb.h"
 
 // How objects follow the setting default_replicas. Part of the log's meaning: never to be changed.
@@ -14,8 +13,6 @@ namespace ballast::master {
 
 using ReplicaSource = v1::master_log::ReplicaSource;
 
-// The log records replica sources from this level on.
-inline constexpr FeatureLevel kReplicaSourceLevel = 1;
 // Keys in one FollowDefaultReplicas command.
 inline constexpr size_t kFollowKeysMax = 256;
 
@@ -50,12 +47,5 @@ struct DefaultReplicas {
     return {source, For(v1::master_log::REPLICA_SOURCE_DEFAULT, now.wanted)};
   }
 };
-
-// Makes a client's command fit for a log below kReplicaSourceLevel.
-inline void ClearReplicaSource(v1::master_log::Command& command) {
-  if (command.has_begin_write()) command.mutable_begin_write()->clear_replica_source();
-  if (command.has_begin_upload()) command.mutable_begin_upload()->clear_replica_source();
-  if (command.has_set_replication()) command.mutable_set_replication()->clear_replica_source();
-}
 
 }  // namespace ballast::master

@@ -16,7 +16,7 @@
 
 namespace ballast::master {
 
-// From feature level 13; kVersionedBucketsMax of them may have state in each shard. Both limits are
+// Of so many buckets, kVersionedBucketsMax may have state in each shard. Both limits are
 // part of what the log means.
 inline constexpr size_t kRuledBucketsMax = 100'000;
 

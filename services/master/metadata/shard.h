@@ -23,7 +23,6 @@
 #include "services/master/metadata/deleted_entries.h"
 #include "services/master/metadata/doomed_list.h"
 #include "services/master/metadata/draft_table.h"
-#include "services/master/metadata/event_queues.h"
 #include "services/master/metadata/object_table.h"
 #include "services/master/metadata/results.h"
 #include "services/master/metadata/rule_table.h"
@@ -32,6 +31,7 @@
 #include "services/master/metadata/stored_events.h"
 #include "services/master/metadata/trim_set.h"
 #include "services/master/metadata/version_table.h"
+#include "services/master/migrations/event_queues.h"
 
 namespace ballast::master {
 

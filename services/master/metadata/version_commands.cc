@@ -2,12 +2,7 @@
 #include "services/master/metadata/version_commands.h"
 
 #include "absl/algorithm/container.h"
-#include "common/types/encryption_names.h"
 #include "common/types/events.h"
-#include "common/types/history.h"
-#include "common/types/metadata_checksum.h"
-#include "common/types/retained.h"
-#include "common/types/write_fence.h"
 #include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/kept_ids.h"
 #include "services/master/metadata/results.h"
@@ -148,50 +143,21 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
   return rules;
 }
 
-void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
-  constexpr FeatureLevel kUniqueIdsLevel = 7;
-  if (level >= kUniqueIdsLevel && (command.has_put_inline() || command.has_commit() ||
-                                   command.has_delete_object() || command.has_restore_deleted())) {
+void CompleteVersionOptions(mlog::Command& command) {
+  if (command.has_put_inline() || command.has_commit() || command.has_delete_object() ||
+      command.has_restore_deleted()) {
     command.mutable_version()->set_unique_id(true);
   }
-  if (level >= kRetainedLevel && command.has_delete_object() && command.has_undo() &&
-      command.version().has_version_id()) {
+  if (command.has_delete_object() && command.has_undo() && command.version().has_version_id()) {
     command.mutable_undo()->set_records_removals(true);
   }
-  // Clients repeat an id as the generation for masters without versions, but a kept id is none.
+  // Clients of 1.1 repeat a version id as the generation, but a kept id is none.
   if (const uint64_t id = command.version().version_id(); IsKeptId(id)) {
     if (command.delete_object().if_generation_match() == id)
       command.mutable_delete_object()->clear_if_generation_match();
     if (command.update_metadata().if_generation_match() == id)
       command.mutable_update_metadata()->clear_if_generation_match();
   }
-  if (level < kEncryptedRuleLevel) {  // the endpoints send it again at that level
-    if (command.has_set_group_rules()) command.mutable_set_group_rules()->clear_encrypted();
-    if (command.has_set_bucket_rules()) command.mutable_set_bucket_rules()->clear_encrypted();
-  }
-  if (level < kWriteFenceLevel && command.has_request()) command.mutable_request()->clear_writer();
-  if (level < kMetadataConditionLevel && command.has_version())
-    command.mutable_version()->clear_if_metadata_checksum();
-  if (level < kHistoryLevel) {
-    if (!command.undo().retains()) command.clear_undo();  // otherwise the log refuses it
-    if (command.has_shorten_grace()) {
-      command.mutable_shorten_grace()->clear_keeps_windows();
-      command.mutable_shorten_grace()->clear_due_until_ms();
-    }
-    if (command.has_version()) {
-      command.mutable_version()->clear_if_newest_id();
-      command.mutable_version()->clear_if_no_entry();
-    }
-  }
-  if (level < kEventsLevel) command.clear_event_origin();
-  if (level >= kVersionsLevel) return;
-  command.clear_wall_unix_ms();
-  if (command.has_delete_object()) command.mutable_delete_object()->clear_mark_missing();
-  if (!command.has_version()) return;
-  mlog::VersionOptions& options = *command.mutable_version();
-  if (options.version_id() == 0) options.clear_version_id();
-  options.clear_bypass_governance();
-  if (options.ByteSizeLong() == 0) command.clear_version();
 }
 
 void FillVersionInfo(const ObjectRecord& object, v1::ObjectInfo& info) {

@@ -72,6 +72,7 @@ class FakeServer {
     heartbeat.set_sequence(++sequence_);
     heartbeat.set_capacity_bytes(uint64_t{1} << 40);
     heartbeat.set_health(v1::SERVER_HEALTH_OK);
+    heartbeat.set_supports_views(true);
     for (uint32_t shard = 0; shard < kShards; ++shard) {
       v1::ShardReport report;
       report.set_shard(shard);

@@ -82,13 +82,6 @@ TEST_F(SpareDraftsTest, ReservesOnlyForWritesThatAcceptSpares) {
   EXPECT_EQ(Spares(), kShards);
 }
 
-TEST_F(SpareDraftsTest, ReservesNothingDuringAnUpgrade) {
-  OnExecutor([&] { log_->SetFeatureLevel(kSpaceSavingLevel - 1); });
-  Stock();
-  EXPECT_FALSE(Begin().spare());
-  EXPECT_EQ(Spares(), 0u);
-}
-
 TEST_F(SpareDraftsTest, AWriteSurvivesItsLeaderAndNoHandleIsGivenTwice) {
   std::set<uint64_t> handles;
   std::vector<v1::BeginWriteResponse> open;

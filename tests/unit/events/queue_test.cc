@@ -7,9 +7,7 @@
 #include "services/master/leader/object_reads.h"
 #include "services/master/metadata/event_calls.h"
 #include "services/master/metadata/image_records.h"
-#include "services/master/metadata/log_schema.h"
 #include "services/master/metadata/shard_rebase.h"
-#include "services/master/metadata/version_commands.h"
 #include "tests/support/hex_example.h"
 #include "tests/unit/versions/version_fixture.h"
 
@@ -21,10 +19,17 @@ using ::testing::IsEmpty;
 
 constexpr uint32_t kAllEvents = 0x1fe;
 
+// The commands of these tests are as in an old log, so their events stay in memory.
 std::vector<v1::Event> Queued(const MasterMachine& machine, const std::string& target = "t") {
-  v1::FetchEventsResponse response;
-  ReadEvents(machine, target, response);
-  return {response.events().begin(), response.events().end()};
+  std::vector<v1::Event> events;
+  machine.ForEachShard([&](const Shard& shard) {
+    const EventQueues::Queue* const queue = shard.events().Find(target);
+    if (!shard.serving() || queue == nullptr) return;
+    for (const auto& [sequence, bytes] : queue->events) {
+      FillEvent(shard.id(), EventQueues::Parse(bytes), events.emplace_back());
+    }
+  });
+  return events;
 }
 
 // "TYPE KEY" of each.
@@ -150,10 +155,9 @@ TEST_F(EventQueueTest, AFullQueueRefusesOnlyChangesThatNeedIt) {
   EXPECT_THAT(Remove({}, key), RefusedFor(v1::REASON_EVENT_QUEUE_FULL));
   EXPECT_EQ(shard().objects().Find(key)->inline_data(), "old");
   v1::GetEventBacklogResponse backlog;
-  ReadEventBacklog(machine, backlog);
+  ReadEventBacklog(machine, backlog, EventLimitBytes(0));
   ASSERT_EQ(backlog.backlogs_size(), 1);
   EXPECT_EQ(backlog.backlogs(0).events(), stored);
-  EXPECT_EQ(backlog.backlogs(0).full_shards(), 1u);
   Store("", "other/k");
   for (int i = 0; i < 2; ++i) Apply(Acknowledgement(Queued(machine).at(0).sequence()));
   Store("new", key);
@@ -261,20 +265,6 @@ TEST_F(EventQueueTest, TheRecordMatchesTheDocumentedExample) {
   *record.mutable_event() = EventQueues::Parse(shard().events().Find("t")->events.at(2));
   EXPECT_EQ(testing::HexDump(record.SerializeAsString()),
             testing::HexExample("docs/internals/formats/event_queue.md", "event"));
-}
-
-TEST_F(EventQueueTest, ALogBelowTheLevelTakesWritesButNoSubscription) {
-  const auto level_of = [](const mlog::Command& command) {
-    mlog::Entry entry;
-    *entry.add_commands() = command;
-    return *LogSchema().RequiredLevel(entry.SerializeAsString());
-  };
-  EXPECT_EQ(level_of(Subscribe()), kEventsLevel);
-  EXPECT_EQ(level_of(Acknowledgement(1)), kEventsLevel);
-  mlog::Command copy = Because(mlog::EVENT_TYPE_COPY, StoreCommand(""));
-  EXPECT_EQ(level_of(copy), kEventsLevel);
-  FitVersionOptions(kEventsLevel - 1, copy);
-  EXPECT_EQ(level_of(copy), 0u);
 }
 
 TEST(EventQueuesTest, AnImageWithEventsOutOfOrderOrRangeIsRefused) {

@@ -9,6 +9,7 @@
 #include "common/types/events.h"
 #include "services/master/leader/event_reservations.h"
 #include "services/master/leader/history_loop.h"
+#include "services/master/leader/migration_loop.h"
 #include "services/master/metadata/event_calls.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard_rebase.h"
@@ -167,12 +168,14 @@ TEST_F(StoredEventsTest, AnEndpointWithoutLanesGetsFailingKeysAndMayAcknowledgeI
   EXPECT_EQ(Fetch(kFreshLane).at(0).sequence(), all[2].sequence());
 }
 
-TEST_F(StoredEventsTest, AHalfConvertedQueueIsDeliveredInOrder) {
+TEST_F(StoredEventsTest, AnOldQueueIsDeliveredInOrderOnceItHasMigrated) {
   for (int i = 0; i < 300; ++i) Store("");
   Write("b/k", 5);
   Maintain();
   Reload();
   EXPECT_EQ(shard().events().Find("t")->events.size(), 300 - StoredEvents::kStepRecords);
+  EXPECT_EQ(Drain(), 0u);
+  Maintain();
   EXPECT_EQ(Drain(), 305u);
 }
 
@@ -272,20 +275,28 @@ TEST_F(EventLimitTest, AFullQueueCountsWhatItDropsAndAffectsNeitherWritesNorOthe
   EXPECT_EQ(Backlog().losses(0).events(), full.losses(0).events());
 }
 
-TEST_F(EventLimitTest, TheLeaderConvertsAQueueOnlyAtTheLevelAndErasesADiscardedOne) {
-  log_.SetFeatureLevel(kStoredEventsLevel - 1);
+TEST_F(EventLimitTest, TheLeaderMigratesOldQueuesAndRules) {
+  mlog::Entry old;
+  *old.add_commands() = Put("b/k", "");
+  log_.Propose(old.SerializeAsString(), [](const auto&) {});
+  ASSERT_TRUE(Write("b/k"));
+  const Shard& shard = *machine_.FindShard(machine_.ShardOf("b/k"));
+  ASSERT_FALSE(shard.events().queues().empty());
+  ASSERT_TRUE(machine_.RepeatsRules());
+  MigrationLoop loop(machine_, proposer_);
+  executor_->Post([&loop] { loop.Tick(); });
+  scheduler_.RunFor(absl::Seconds(1));
+  EXPECT_TRUE(shard.events().queues().empty());
+  EXPECT_EQ(CountHeldEvents(machine_), 2u);
+  EXPECT_FALSE(machine_.RepeatsRules());
+}
+
+TEST_F(EventLimitTest, TheLeaderErasesADiscardedQueue) {
   HistoryLoop loop(*executor_, scheduler_, machine_, proposer_);
   executor_->Post([&loop] { loop.Start(); });
   const Shard& shard = *machine_.FindShard(machine_.ShardOf("b/k"));
-  uint64_t events = 0;
-  while (Write("b/k")) ASSERT_LT(++events, 50u);
-  EXPECT_GE(Backlog().backlogs(0).used_percent(), 100u);
-  EXPECT_EQ(shard.auxiliary().records().size(), 0u);
-  log_.SetFeatureLevel(kStoredEventsLevel);
-  EXPECT_TRUE(Write("b/k"));
-  scheduler_.RunFor(absl::Seconds(2));
-  EXPECT_TRUE(shard.events().queues().empty());
-  EXPECT_EQ(CountHeldEvents(machine_), events + 1);
+  ASSERT_TRUE(Write("b/k"));
+  ASSERT_GT(shard.auxiliary().records().size(), 0u);
   ASSERT_OK(Run(PlanAcknowledgement(machine_, DiscardAll()).at(0)).status());
   scheduler_.RunFor(absl::Seconds(2));
   EXPECT_EQ(shard.auxiliary().records().size(), 0u);
@@ -317,7 +328,7 @@ v1::AddEventsRequest ReadOf(const std::string& key, const std::string& entry, si
   return request;
 }
 
-TEST_F(EventLimitTest, AFullLosslessQueueRefusesOnlyItsChangesAndIsHiddenFromOlderEndpoints) {
+TEST_F(EventLimitTest, AFullLosslessQueueRefusesOnlyItsChanges) {
   EXPECT_NE(Run(QualifiedTarget(ShardId(0), /*lossless=*/false))->code(), 0u);
   for (uint32_t shard = 0; shard < kShards; ++shard)
     ASSERT_EQ(Run(QualifiedTarget(ShardId(shard), /*lossless=*/true))->code(), 0u);
@@ -327,12 +338,9 @@ TEST_F(EventLimitTest, AFullLosslessQueueRefusesOnlyItsChangesAndIsHiddenFromOld
   EXPECT_EQ(Run(Put("c/in2", ""))->reason(), uint32_t{v1::REASON_EVENT_QUEUE_FULL});
   EXPECT_TRUE(Write("c/out"));
   EXPECT_TRUE(Write("b/k"));
-  v1::GetEventBacklogResponse full = Backlog();
+  const v1::GetEventBacklogResponse full = Backlog();
   EXPECT_EQ(full.backlogs(0).events(), written);
   EXPECT_EQ(full.losses_size(), 0);
-  HideQualifiedTargets(full);
-  ASSERT_EQ(full.backlogs_size(), 1);
-  EXPECT_EQ(full.backlogs(0).target(), "t");
   log_.SetRoom({.growth = absl::OkStatus(), .free_bytes = MiB(32)});
   EXPECT_TRUE(Write("c/in"));
 }
@@ -353,9 +361,6 @@ TEST_F(EventLimitTest, AddedEventsHaveTheirOwnLimitAndRefuseNoWrite) {
 TEST_F(StoredEventsTest, AnAddedEventHasTheDocumentedFormAndNoWrappedKey) {
   v1::AddEventsRequest request = ReadOf("b/k", "x-ballast-encryption", 50);
   ASSERT_OK(CheckAddition(request));
-  mlog::Entry entry;
-  *entry.add_commands() = PlanAddition(machine, request).commands.at(0);
-  EXPECT_EQ(machine.RequiredLevel(entry.SerializeAsString()).value_or(0), kLosslessEventsLevel);
   ASSERT_THAT(Apply(PlanAddition(machine, request).commands.at(0)), Succeeded());
   Reload();
   const StoredEventQueue queue(shard().auxiliary(), *shard().stored_events().Find("r:k:t"));

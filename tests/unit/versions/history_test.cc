@@ -36,7 +36,7 @@ TEST_F(HistoryTest, UniqueIdsFollowEarlierOnesAndSurviveAnImage) {
   uint64_t previous = UINT32_MAX;
   for (const char* value : {"b", "c"}) {
     mlog::Command command = StoreCommand(value);
-    FitVersionOptions(kFeatureLevelSupported, command);
+    CompleteVersionOptions(command);
     const uint64_t id = Apply(command).version_id();
     EXPECT_GT(id, previous);
     previous = id;
@@ -85,8 +85,8 @@ TEST_F(HistoryTest, AConditionOnTheNewestEntryTellsMarkersAndNoEntryApart) {
   EXPECT_EQ(History(), "b* x x");
 }
 
-TEST_F(HistoryTest, AConditionOnTheMetadataHoldsFromItsLevel) {
-  const auto replace = [this](const MetadataList& expected, FeatureLevel level) {
+TEST_F(HistoryTest, AConditionOnTheMetadataHolds) {
+  const auto replace = [this](const MetadataList& expected) {
     v1::NewVersion version;
     version.set_if_metadata_checksum(MetadataChecksum(expected));
     mlog::Command command = StoreCommand("b");
@@ -94,14 +94,12 @@ TEST_F(HistoryTest, AConditionOnTheMetadataHoldsFromItsLevel) {
     entry.set_name("acl");
     entry.set_value("private");
     CopyNewVersion(version, command);
-    FitVersionOptions(level, command);
     return Apply(command);
   };
   Store("a");
-  EXPECT_THAT(replace({}, 12), Succeeded());
-  EXPECT_THAT(replace({{"acl", "public"}}, 12), RefusedFor(v1::REASON_GENERATION_MISMATCH));
-  EXPECT_THAT(replace({{"acl", "private"}}, 12), Succeeded());
-  EXPECT_THAT(replace({}, 11), Succeeded());
+  EXPECT_THAT(replace({}), Succeeded());
+  EXPECT_THAT(replace({{"acl", "public"}}), RefusedFor(v1::REASON_GENERATION_MISMATCH));
+  EXPECT_THAT(replace({{"acl", "private"}}), Succeeded());
 }
 
 TEST_F(HistoryTest, AFailedPutLeavesTheMarkerInPlace) {
@@ -318,16 +316,6 @@ TEST_F(HistoryTest, UsageCountsVersionsAndParts) {
         testing::MessageText(UsageOf(machine, "b")),
         "objects: 1 object_bytes: 3 noncurrent_versions: 1 noncurrent_bytes: 2 delete_markers: 1 "
         "uploads: 1 upload_bytes: 70");
-  }
-}
-
-TEST_F(HistoryTest, AnS3DeleteFitsTheLogOfAnOlderLevel) {
-  for (const std::optional<uint64_t> id :
-       {std::optional<uint64_t>(), std::optional<uint64_t>(0), std::optional<uint64_t>(7)}) {
-    mlog::Entry entry;
-    *entry.add_commands() = RemoveCommand(id);
-    FitVersionOptions(2, *entry.mutable_commands(0));
-    EXPECT_EQ(*machine.RequiredLevel(entry.SerializeAsString()), id == 7 ? kVersionsLevel : 0);
   }
 }
 

@@ -9,7 +9,6 @@
 #include "gtest/gtest.h"
 #include "services/master/metadata/history_calls.h"
 #include "services/master/metadata/image_records.h"
-#include "services/master/metadata/log_schema.h"
 #include "services/master/metadata/shard_rebase.h"
 #include "services/master/metadata/version_commands.h"
 #include "tests/support/hex_example.h"
@@ -287,17 +286,8 @@ TEST_F(UndoTest, ACopyOntoItselfKeepsTheFirstModificationTime) {
   EXPECT_EQ(info.first_modified_unix_ms(), created_ms);
 }
 
-TEST_F(UndoTest, NothingOfItIsLoggedBelowItsFeatureLevel) {
-  mlog::Entry entry;
-  mlog::Command& put = *entry.add_commands() = StoreCommand("abc");
-  put.mutable_undo();
-  entry.add_commands()->mutable_shorten_grace()->set_keeps_windows(true);
-  entry.add_commands()->mutable_shorten_grace()->set_due_until_ms(1);
-  EXPECT_EQ(*LogSchema().RequiredLevel(entry.SerializeAsString()), kHistoryLevel);
-  for (mlog::Command& command : *entry.mutable_commands())
-    FitVersionOptions(kHistoryLevel - 1, command);
-  EXPECT_LT(*LogSchema().RequiredLevel(entry.SerializeAsString()), kHistoryLevel);
-  Apply(entry);
+TEST_F(UndoTest, AnOldLogWithoutItsOptionsKeepsNothing) {
+  Store("abc");
   Remove();
   EXPECT_TRUE(shard().deleted().states().empty());
 }

@@ -98,13 +98,6 @@ TEST_F(WriteFenceTest, ADelayedOrInvalidFenceChangesNothing) {
   EXPECT_TRUE(Passes(v1::WRITER_APPLICATION, "b/k"));
 }
 
-TEST_F(WriteFenceTest, OlderMembersGetNoWriter) {
-  mlog::Command command = StoreCommand("value");
-  command.mutable_request()->set_writer(v1::WRITER_STORE);
-  FitVersionOptions(kWriteFenceLevel - 1, command);
-  EXPECT_EQ(command.request().writer(), 0u);
-}
-
 TEST(WriteFenceFormatTest, IsFrozen) {
   v1::WriteFence fence;
   fence.set_state(v1::WriteFence::STATE_MOVED);

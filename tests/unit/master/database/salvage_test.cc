@@ -376,7 +376,9 @@ TEST_F(SalvageTest, AQueuedEventIsDeliveredInOrderOrCountedAsLost) {
   uint64_t delivered = 0;
   while (CountHeldEvents(*machine_) > 0) {
     v1::FetchEventsResponse fetched;
-    ReadEvents(*machine_, "t", fetched);
+    v1::FetchEventsRequest request;
+    request.set_target("t");
+    ReadEvents(*machine_, request, /*now_ms=*/0, fetched);
     ASSERT_FALSE(fetched.events().empty());
     mlog::Entry entry;
     auto& done = *entry.add_commands()->mutable_acknowledge_events();
@@ -389,7 +391,7 @@ TEST_F(SalvageTest, AQueuedEventIsDeliveredInOrderOrCountedAsLost) {
     machine_->Apply(RaftIndex(++index_), entry.SerializeAsString());
   }
   v1::GetEventBacklogResponse backlog;
-  ReadEventBacklog(*machine_, backlog);
+  ReadEventBacklog(*machine_, backlog, EventLimitBytes(0));
   ASSERT_EQ(backlog.losses_size(), 1);
   EXPECT_GT(delivered, 0u);
   EXPECT_EQ(delivered + backlog.losses(0).events(), kEvents);

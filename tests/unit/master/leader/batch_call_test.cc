@@ -383,7 +383,7 @@ TEST_F(BatchCallTest, ABatchAsksForNoMoreChunksThanItsAnswerHolds) {
   EXPECT_THAT(check(), HasReason(v1::REASON_INVALID_ARGUMENT));
 }
 
-TEST_F(BatchCallTest, AWriteIsCompressedAsItsBucketOrElseTheStoreSaysOnceServersServeViews) {
+TEST_F(BatchCallTest, AWriteIsCompressedAsItsBucketOrElseTheStoreSays) {
   const auto compresses = [&] {
     request_.Clear();
     AddBegin("b/k", 1);
@@ -400,7 +400,6 @@ TEST_F(BatchCallTest, AWriteIsCompressedAsItsBucketOrElseTheStoreSaysOnceServers
     rules.set_compression(compression);
     return Run(command).value().code() == 0;
   };
-  view_.supports_views = true;
   EXPECT_FALSE(compresses());
   ASSERT_TRUE(set_rule(v1::COMPRESSION_ON));
   EXPECT_TRUE(compresses());
@@ -411,8 +410,6 @@ TEST_F(BatchCallTest, AWriteIsCompressedAsItsBucketOrElseTheStoreSaysOnceServers
   EXPECT_NE(machine_.FindShard(machine_.ShardOf("b/k"))->FindRules("b"), nullptr);
   EXPECT_FALSE(set_rule(3));
   EXPECT_TRUE(compresses());
-  view_.supports_views = false;
-  EXPECT_FALSE(compresses());
 }
 
 }  // namespace

@@ -16,7 +16,6 @@ class BundleLoopTest : public HealingTest {
     settings_.add_protections()->set_mode(v1::ERASURE_MODE_AUTO);
     StartServers(6);
     for (const auto& one : servers_) {
-      one->supports_stripes = one->supports_views = true;
       one->intercept = [this](const v1::Command& command, v1::CommandResult& result) {
         if (!command.replicate().derivation().check_only()) return false;
         if (!decodes_) result.set_code(static_cast<uint32_t>(absl::StatusCode::kDataLoss));
@@ -219,7 +218,8 @@ TEST_F(BundleLoopTest, DeadMembersAndTheirParityAreReclaimable) {
 }
 
 TEST_F(BundleLoopTest, WritersWaitForWorkThatIsHeldUpButNotForever) {
-  server(6).supports_views = false;
+  servers_.push_back(std::make_unique<FakeChunkServer>(member_, 7));  // it never reports
+  SetRegistry();
   Pass(5);
   Put(4);
   for (const bool waits : {true, false}) {
@@ -319,14 +319,9 @@ TEST_F(BundleLoopTest, ADrainWithoutSpaceDoesNotKeepReading) {
   EXPECT_EQ(Count(&v1::Command::has_verify), reads);
 }
 
-TEST_F(BundleLoopTest, NothingIsTrimmedUntilParityDecodesAndAllServersAreUpgraded) {
-  server(6).supports_views = false;
-  Pass(5);
-  Put(4);
-  Pass(20);
-  EXPECT_EQ(Replicates(), 0u);
-  server(6).supports_views = true;
+TEST_F(BundleLoopTest, NothingIsTrimmedUntilParityDecodes) {
   decodes_ = false;
+  Put(4);
   Pass(20);
   EXPECT_EQ(counts().bundles, 0u);
   EXPECT_GT(leader().conversions.State().conversions_failed(), 0u);

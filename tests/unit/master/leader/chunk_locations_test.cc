@@ -68,9 +68,8 @@ TEST_F(ChunkLocationsTest, AMemberOnADoubtedServerKeepsItsHandleAndIsAssembledEl
   EXPECT_EQ(Indexes(Locate(1, kPlain).replicas()), "231");
   const v1::ChunkInfo info = Locate(1, kStripes);
   EXPECT_EQ(info.handle(), Handle(1).value());
-  ASSERT_TRUE(ValidateStripe(info.stripe()).ok());
-  EXPECT_EQ(info.stripe().fragments(0).handle(), ViewOf(Handle(1)).value());
-  EXPECT_EQ(Indexes(info.stripe().fragments(0).replicas()), "231");
+  EXPECT_FALSE(info.has_stripe());
+  EXPECT_EQ(Indexes(info.replicas()), "231");
 }
 
 TEST_F(ChunkLocationsTest, AMemberHasServersAsLongAsItCanBeDecoded) {
@@ -90,7 +89,7 @@ TEST_F(ChunkLocationsTest, AnAssemblerLearnsAllReplicasAndWhichAreDoubted) {
   EXPECT_EQ(stripe.doubted_servers(0), 1u);
 }
 
-TEST_F(ChunkLocationsTest, AServerOfAnOlderReleaseLearnsNothingAboutAView) {
+TEST_F(ChunkLocationsTest, AReplicatedChunkIsDescribedOnlyForAView) {
   EXPECT_FALSE(DescribeForAssembler(table_, ViewOf(Handle(2)), false, view_).ok());
   EXPECT_FALSE(DescribeForAssembler(table_, Handle(7), false, view_).ok());
   EXPECT_TRUE(DescribeForAssembler(table_, Handle(7), true, view_).value().has_content());

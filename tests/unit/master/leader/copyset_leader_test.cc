@@ -13,10 +13,7 @@ class CopysetLeaderTest : public StripeWorld {
  protected:
   CopysetLeaderTest() : StripeWorld(RepairLimits()) { StartServers(Copysets::kDisksMin); }
 
-  void SupportStripes() {
-    for (auto& disk : servers_) disk->supports_stripes = true;
-    sim_.RunFor(absl::Seconds(10));
-  }
+  void SupportStripes() { sim_.RunFor(absl::Seconds(10)); }
   bool IsScattered(const std::vector<ServerIndex>& disks) {
     return PlacementModel::IsScattered(*leader().fleet.copysets(), disks);
   }

@@ -56,10 +56,8 @@ class FakePlacementView final : public PlacementView {
     complaints.push_back(absl::StrCat(handle.ToString(), " ", server_id));
   }
   v1::Compression compression() const override { return store_compression; }
-  bool SupportsViews() const override { return supports_views; }
 
   v1::Compression store_compression = v1::COMPRESSION_UNSPECIFIED;
-  bool supports_views = false;
   uint32_t servers = 3;
   std::set<uint32_t> gone;     // by index; others are there, also those that get no chunks
   std::set<uint32_t> unheard;  // likewise

@@ -80,8 +80,7 @@ class FakeChunkServer final : public HeartbeatSink {
     heartbeat.set_disk_utilization_pct(
         std::min(100.0, 100.0 * static_cast<double>(used) / static_cast<double>(capacity_bytes)));
     heartbeat.set_health(health);
-    heartbeat.set_supports_stripes(supports_stripes);
-    heartbeat.set_supports_views(supports_views);
+    heartbeat.set_supports_views(true);
     if (available_bytes.has_value()) heartbeat.set_available_bytes(*available_bytes);
     heartbeat.set_compacting_bytes(compacting_bytes);
     heartbeat.set_address(absl::StrCat("127.0.0.1:", 7600 + index_));
@@ -141,8 +140,6 @@ class FakeChunkServer final : public HeartbeatSink {
   uint64_t capacity_bytes = uint64_t{1} << 40;
   bool is_small = false;      // so that what it holds shows in its used bytes
   bool no_placement = false;  // as registered
-  bool supports_stripes = false;
-  bool supports_views = false;
   std::optional<uint64_t> available_bytes;
   uint64_t compacting_bytes = 0;
   // Carries a command out in place of this class, and fills its result. False: it did not.
@@ -328,7 +325,8 @@ class HeartbeatWorld : public ::testing::Test {
   v1::ServerStatus status(uint32_t index) { return leader().report.Servers()[index - 1]; }
 
   // Clients' commands belong to a session of shard 0.
-  mlog::Result Apply(mlog::Command command) {
+  mlog::Result Apply(mlog::Command command) { return Propose(InSession(std::move(command))); }
+  mlog::Command InSession(mlog::Command command) {
     if (session_ == 0) {
       mlog::Command open;
       open.mutable_open_session();
@@ -337,7 +335,7 @@ class HeartbeatWorld : public ::testing::Test {
     command.mutable_request()->set_session_id(session_);
     command.mutable_request()->set_sequence(++request_);
     command.mutable_request()->set_first_incomplete(request_);
-    return Propose(std::move(command));
+    return command;
   }
   mlog::Result Propose(mlog::Command command) {
     std::optional<absl::StatusOr<mlog::Result>> outcome;

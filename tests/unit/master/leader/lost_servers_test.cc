@@ -85,15 +85,6 @@ TEST_F(LostServersTest, ServersThatReturnedCountAgain) {
   EXPECT_TRUE(RepairWaits());
 }
 
-TEST_F(LostServersTest, NothingIsLoggedUntilEveryMemberIsUpgraded) {
-  log_.SetFeatureLevel(0);
-  LoseThree(absl::Minutes(2));
-  EXPECT_THAT(leader().machine().lost_servers(), ::testing::IsEmpty());
-  log_.SetFeatureLevel(1);
-  sim_.RunFor(absl::Seconds(1));
-  EXPECT_EQ(leader().machine().lost_servers().size(), 3u);
-}
-
 TEST_F(LostServersTest, ASnapshotKeepsThemAndAReplayDoesNotUndoIt) {
   LoseThree(absl::Minutes(2));
   const MasterMachine& original = leader().machine();

@@ -22,7 +22,6 @@ class ParityAdoptionTest : public StripeWorld {
     skip.mutable_skip_handles()->set_seen_handle(100);
     EXPECT_THAT(Apply(skip), Succeeded());
     for (auto& disk : servers_) {
-      disk->supports_stripes = disk->supports_views = true;
       disk->intercept = [this, raw = disk.get()](const auto& command, auto& result) {
         return Serve(*raw, command, result);
       };

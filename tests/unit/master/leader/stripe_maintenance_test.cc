@@ -22,7 +22,6 @@ class StripeMaintenanceTest : public StripeWorld {
   void Start(uint32_t count) {
     StartServers(count);
     for (auto& disk : servers_) {
-      disk->supports_stripes = true;
       disk->intercept = [this, raw = disk.get()](const auto& command, auto& result) {
         return CarryOut(*raw, command, result);
       };

@@ -90,7 +90,7 @@ TEST_F(ConversionTest, ReplicasShareOneHandleAndNeedNoTrialDecode) {
   Start({});
   EXPECT_EQ(Complete(Kind::kDerive), 2);
   EXPECT_EQ(Complete(Kind::kVerify), 2);
-  EXPECT_EQ(Complete(Kind::kLabel, InvalidArgument("unknown command kind")), 2) << "older servers";
+  EXPECT_EQ(Complete(Kind::kLabel), 2);
   ASSERT_THAT(Step(), IsOkAndHolds(true));
   for (const Conversion::Order& order : sent_) EXPECT_EQ(order.handle, TestMachine::Handle(10));
   EXPECT_EQ(conversion_->Command().convert_chunk().stripe().DebugString(),

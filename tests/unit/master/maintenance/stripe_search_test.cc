@@ -3,6 +3,7 @@
 
 #include "common/types/stripe.h"
 #include "gtest/gtest.h"
+#include "services/master/migrations/unlabelled_stripes.h"
 
 namespace ballast::master {
 namespace {
@@ -21,7 +22,9 @@ class StripeSearchTest : public ::testing::Test {
   }
   std::map<uint64_t, uint64_t> FirstFragmentsByChunk() const {
     std::map<uint64_t, uint64_t> found;
-    for (const auto& command : PlanAdoptions(ShardId(7), lost_, strays_)) {
+    auto commands = PlanAdoptions(ShardId(7), lost_, strays_);
+    AddUnlabelledAdoptions(ShardId(7), lost_, strays_, commands);
+    for (const auto& command : commands) {
       found[ChunkHandle(command.convert_chunk().handle()).sequence()] =
           command.convert_chunk().stripe().layout().first_fragment();
     }

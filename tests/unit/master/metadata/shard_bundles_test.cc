@@ -294,16 +294,6 @@ TEST_F(ShardBundlesTest, DeletedObjectsPromiseOnlyTheSpaceThatTheyUse) {
   EXPECT_EQ(m_.shard().doomed().disk_bytes(), 2 * 5000u + 3 * 100);
 }
 
-TEST_F(ShardBundlesTest, TheCommandsRequireLevel13) {
-  std::vector<mlog::Entry> entries(4);
-  entries[0].add_commands()->mutable_form_bundle();
-  entries[1].add_commands()->mutable_drain_bundle();
-  entries[2].add_commands()->mutable_dissolve_bundle();
-  entries[3].add_commands()->mutable_seal_chunks()->add_chunks()->set_content_bytes(9);
-  for (const mlog::Entry& entry : entries)
-    EXPECT_EQ(m_.machine.RequiredLevel(entry.SerializeAsString()).value(), 13u);
-}
-
 TEST_F(ShardBundlesTest, AnInconsistentImageIsRefused) {
   Apply(FormOf(1, 2, Reserve()));
   Apply(FormOf(3, 4, Reserve()));

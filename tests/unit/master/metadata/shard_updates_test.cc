@@ -99,12 +99,5 @@ TEST_F(ShardUpdatesTest, TheEpochIsInTheImage) {
   EXPECT_EQ(imported->shard.write_epoch(), 5u);
 }
 
-TEST_F(ShardUpdatesTest, LevelZeroTakesGuardedWritesButNoNewCommands) {
-  log_.SetFeatureLevel(0);
-  EXPECT_EQ(Run(PutAt(0))->code(), 0u);
-  EXPECT_THAT(Run(Raise(1)).status(), testing::HasReason(v1::REASON_NOT_SUPPORTED_YET));
-  EXPECT_THAT(Run(Update({})).status(), testing::HasReason(v1::REASON_NOT_SUPPORTED_YET));
-}
-
 }  // namespace
 }  // namespace ballast::master

@@ -24,7 +24,6 @@ class BundleHealthTest : public ObjectWorld {
     protection.set_failures(2);
     protection.set_mode(v1::ERASURE_MODE_FIXED);
     ErasureProfile{4, 2}.CopyTo(protection);
-    for (auto& disk : servers_) disk->supports_stripes = disk->supports_views = true;
     SetDefault(3);
     pieces_ = StoreBundle();
     Pass(3);
@@ -68,6 +67,15 @@ class BundleHealthTest : public ObjectWorld {
   void LosePieces(const Servers& indexes) {
     for (const uint32_t index : indexes) server(index + 1).Lose(pieces_[index]);
     Pass(30);
+  }
+  void PreventNewBundles() {
+    for (auto& disk : servers_) {
+      disk->intercept = [](const v1::Command& command, v1::CommandResult& result) {
+        if (!command.replicate().has_derivation()) return false;
+        result.set_code(static_cast<uint32_t>(absl::StatusCode::kUnavailable));
+        return true;
+      };
+    }
   }
   void DrainTheBundle() {
     mlog::Command drain;
@@ -179,7 +187,7 @@ TEST_F(BundleHealthTest, TheReplicasOfANewBundleStayWhileItLacksParity) {
 }
 
 TEST_F(BundleHealthTest, DrainingANewBundleRevokesItsTrims) {
-  for (auto& disk : servers_) disk->supports_views = false;  // so that no new bundle forms
+  PreventNewBundles();
   pieces_ = StoreBundle();
   DrainTheBundle();
   Pass(10);
@@ -276,7 +284,7 @@ TEST_F(BundleRepairTest, OneTargetGetsThirtyTwoRebuildsAtOnce) {
 
 TEST_F(BundleRepairTest, NoRebuildGoesToAServerThatWouldRefuseIt) {
   server(1).available_bytes = 1000;  // without space for the header
-  server(7).supports_views = false;
+  server(7).available_bytes = 1000;
   LosePieces({0});
   EXPECT_THAT(HoldersOf(pieces_[0]), IsEmpty());
   server(1).available_bytes = MiB(1);
@@ -323,7 +331,7 @@ TEST_F(BundleRepairTest, SurvivingMembersAreReplicatedWhileTheBundleCannotBeDeco
 }
 
 TEST_F(BundleRepairTest, TheMembersOfADrainingBundleGetTheirReplicasBack) {
-  for (auto& disk : servers_) disk->supports_views = false;  // so that no new bundle forms
+  PreventNewBundles();
   Pass(10);
   DrainTheBundle();
   Pass(10);

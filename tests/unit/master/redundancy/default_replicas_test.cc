@@ -127,16 +127,12 @@ TEST_F(DefaultReplicasTest, AnOpenUploadFollowsTheSetting) {
   }
 }
 
-TEST_F(DefaultReplicasTest, AnOpenUploadFollowsItsBucketOnceTheFeatureLevelAllowsIt) {
-  log_.SetFeatureLevel(11);
+TEST_F(DefaultReplicasTest, AnOpenUploadFollowsItsBucket) {
   const ChunkHandle chunk = LeaveUploadOpen(KeyInBucket(), kDefault);
   v1::Protection& protection = *settings_.add_protections();
   protection.set_bucket("b");
   protection.set_failures(2);
   SetRegistry();
-  sim_.RunFor(absl::Seconds(70));
-  EXPECT_EQ(machine_.FindChunk(chunk)->wanted_replicas(), 2u);
-  log_.SetFeatureLevel(12);
   sim_.RunFor(absl::Seconds(70));
   EXPECT_EQ(machine_.FindChunk(chunk)->wanted_replicas(), 3u);
 }
@@ -216,17 +212,6 @@ TEST_F(DefaultReplicasTest, DeletedObjectsFollowTheSettingAndAreRestoredWithIt) 
   EXPECT_EQ(Wanted(key), 3u);
 }
 
-TEST_F(DefaultReplicasTest, NothingNewIsLoggedBeforeTheFeatureLevelAllowsIt) {
-  log_.SetFeatureLevel(0);
-  const std::string key = PutObject(2, kDefault);
-  SetDefault(3);
-  EXPECT_EQ(ObjectAt(key).replica_source(), kUnrecorded);
-  EXPECT_EQ(Wanted(key), 2u);
-  log_.SetFeatureLevel(kReplicaSourceLevel);
-  sim_.RunFor(absl::Seconds(1));
-  EXPECT_EQ(Wanted(key), 3u);
-}
-
 TEST_F(DefaultReplicasTest, ALeaderWithAnOutdatedSettingLowersNothing) {
   const std::string key = PutObject(2, kDefault);
   ASSERT_THAT(Follow(key, 3, registry_version_ + 1), Succeeded());
@@ -252,19 +237,6 @@ TEST_F(DefaultReplicasTest, AnObjectCanReturnToTheSetting) {
   EXPECT_EQ(Wanted(request.key()), 2u);
   SetDefault(1);
   EXPECT_EQ(Wanted(request.key()), 1u);
-}
-
-TEST_F(DefaultReplicasTest, ReturningToTheSettingIsRefusedWhileItCannotBeRecorded) {
-  log_.SetFeatureLevel(0);
-  v1::SetReplicationRequest request;
-  request.set_key(PutObject(3, kUnrecorded));
-  request.set_follow_default(true);
-  absl::Status status;
-  leader().proposer().Propose(ToCommand(ShardId(0), request, settings_),
-                              [&](const auto& result) { status = result.status(); });
-  sim_.RunFor(absl::Seconds(1));
-  EXPECT_EQ(ReasonOf(status), v1::REASON_NOT_SUPPORTED_YET);
-  EXPECT_EQ(Wanted(request.key()), 3u);
 }
 
 TEST_F(DefaultReplicasTest, RewritingAnOldObjectDoesNotPinItsCount) {

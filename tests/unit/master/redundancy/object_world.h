@@ -37,10 +37,7 @@ class ObjectWorld : public HeartbeatWorld {
     begin.mutable_begin_write()->set_required_replicas(1);
     begin.mutable_begin_write()->set_chunk_count(static_cast<uint32_t>(chunks.size()));
     begin.mutable_begin_write()->set_expiry_ms(TestMachine::kExpiryMs);
-    const FeatureLevel level = log_.state().feature_level;
-    log_.SetFeatureLevel(source == kUnrecorded ? 0 : level);
-    const mlog::Result begun = Apply(begin);
-    log_.SetFeatureLevel(level);
+    const mlog::Result begun = source == kUnrecorded ? ApplyAsItIs(begin) : Apply(begin);
     mlog::Command seal;
     seal.mutable_seal_chunks()->set_draft_id(begun.draft_id());
     Crc32c crc;
@@ -92,6 +89,18 @@ class ObjectWorld : public HeartbeatWorld {
   static constexpr ReplicaSource kExplicit = mlog::REPLICA_SOURCE_EXPLICIT;
 
  private:
+  // As in an old log: a leader would add the source.
+  mlog::Result ApplyAsItIs(const mlog::Command& command) {
+    mlog::Entry entry;
+    *entry.add_commands() = InSession(command);
+    entry.set_stamp_ms(member_.proposer().NowMs());
+    mlog::EntryResult results;
+    log_.Propose(entry.SerializeAsString(),
+                 [&](const auto& applied) { results.ParseFromString(applied.value().result); });
+    CHECK(sim_.RunUntilTrue([&] { return results.results_size() == 1; }, absl::Seconds(1)));
+    return results.results(0);
+  }
+
   int keys_ = 0;
 };
 

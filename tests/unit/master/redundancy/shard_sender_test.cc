@@ -67,17 +67,6 @@ TEST_F(ShardSenderTest, APageWithLargeRecordsFitsALogEntry) {
   EXPECT_LT(page->ByteSizeLong(), kLogEntryBytesMax);
 }
 
-TEST_F(ShardSenderTest, ALargeRecordWaitsForTheLevelThatReceiversAreHeldTo) {
-  log_.SetFeatureLevel(kInlineRecordsLevel - 1);
-  EXPECT_THAT(Apply(PutRecord(kInlineBytesMax)), Succeeded());
-  absl::Status status;
-  member_.proposer().Propose(
-      PutRecord(kInlineBytesMax + 1),
-      [&](const absl::StatusOr<mlog::Result>& result) { status = result.status(); });
-  sim_.RunFor(absl::Milliseconds(100));
-  EXPECT_THAT(status, ::ballast::testing::HasReason(v1::REASON_NOT_SUPPORTED_YET));
-}
-
 // Which entries it ends depends on the group's time, and the receiver has another one.
 TEST_F(ShardSenderTest, AShortenedUndoWindowEndsTheFetch) {
   PutAndKeepDeleted();

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/metadata/event_queues.h"
+#include "services/master/migrations/event_queues.h"
 
 #include <utility>
 
 #include "common/base/check.h"
 #include "common/types/events.h"
-#include "services/master/metadata/results.h"
 
 namespace ballast::master {
+
+namespace mlog = v1::master_log;
 
 const EventQueues::Queue* EventQueues::Find(absl::string_view target) const {
   const auto it = queues_.find(target);

@@ -11,8 +11,8 @@
 
 namespace ballast::master {
 
-// The undelivered events of one shard, in memory, in a queue for each target (docs/internals/protocols/events.md).
-// From feature level 12 they move to StoredEvents.
+// The undelivered events of one shard as logs and images below level 12 have them: in memory, in a queue for
+// each target (docs/internals/protocols/events.md). They are delivered once kStoredEvents has moved them.
 //
 // Invariant: no queue is empty. Concurrency: none.
 class EventQueues {
