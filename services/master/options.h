@@ -15,7 +15,6 @@
 namespace ballast::master {
 
 // Memory for the cache and the write buffers of the database.
-inline constexpr uint64_t kCacheBytesDefault = MiB(192);
 inline constexpr uint64_t kCacheBytesMin = MiB(8);
 inline constexpr char kCacheBytesHelp[] =
     "Memory for cached metadata and small objects, and for their write buffers, at least 8MiB; "

@@ -298,6 +298,9 @@ absl::Status Server::State::OpenLog(const Options& own,
   ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
                                        *snapshots_, fs_, *transport_, machine_));
   RunAndWait(*executor_, [this] {
+    if (const uint64_t objects = machine_.imported_objects(); objects > 0) {
+      LogMigrationFinished(MigrationId::kObjectsIntoDatabase, absl::StrCat(objects, " objects"));
+    }
     member_.Attach(log_.get());
     backup_.Attach(log_.get());
     log_->SetRoleObserver([this](const ReplicatedLog::State& state) {

@@ -68,7 +68,7 @@ class ChunkTable {
   // Lets `change` alter a live view. False if there is no such chunk.
   bool Update(uint64_t sequence, absl::FunctionRef<void(ChunkRecord&)> change);
 
-  // Get and GetChunk as pointers, for released callers; null if there is no such chunk. For a part of a stripe
+  // Get and GetChunk as pointers, for tests and benchmarks; null if there is no such chunk. For a part of a stripe
   // they allocate a record until the next Shrink, so servers do not use them. A pointer is valid until its record is
   // erased, joins a stripe or leaves one, unless Shrink is used: it moves records, and so do Insert and ClearStripe
   // in a page that it has shrunk.

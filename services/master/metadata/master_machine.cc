@@ -239,6 +239,7 @@ void MasterMachine::Reset() {
   salvage_status_ = absl::OkStatus();
   next_salvage_unix_ms_ = 0;
   from_checkpoint_ = converted_ = false;
+  imported_objects_ = 0;
   applied_ = RaftIndex();
   stamp_max_ms_ = 0;
   group_floor_ = Floor{};

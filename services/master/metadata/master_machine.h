@@ -123,6 +123,9 @@ class MasterMachine : public StateMachine {
   // Whether checkpoints and backups have the rules in every shard, until set_group_rules is applied.
   bool RepeatsRules() const { return !shares_rules_ && rules_->size() > 0; }
 
+  // The objects that have moved from images into the database since it was opened.
+  uint64_t imported_objects() const { return imported_objects_; }
+
   // --- shards ---
   // Frees those that were restored, so that images can be checked one at a time. Requires: no observer.
   void DropShards() { shards_.clear(); }
@@ -269,7 +272,8 @@ class MasterMachine : public StateMachine {
   absl::Status salvage_status_;
   uint64_t next_salvage_unix_ms_ = 0;
   bool from_checkpoint_ = false;  // database_ was restored
-  bool converted_ = false;        // it has objects from images, and no checkpoint was begun since
+  uint64_t imported_objects_ = 0;
+  bool converted_ = false;  // it has objects from images, and no checkpoint was begun since
 
   RaftIndex applied_;          // last index given to Apply
   uint64_t stamp_max_ms_ = 0;  // of the entries given to Apply

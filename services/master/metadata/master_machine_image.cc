@@ -116,7 +116,10 @@ absl::Status MasterMachine::RestoreShardImage(ShardId id, absl::string_view imag
   ASSIGN_OR_RETURN(Shard::Imported imported,
                    Shard::Import(id, shard_count_, image, EnsureDatabase(), from_checkpoint_,
                                  restoring_rules_ ? rules_ : nullptr));
-  converted_ |= database_ != nullptr && !from_checkpoint_ && imported.shard.objects().size() > 0;
+  if (database_ != nullptr && !from_checkpoint_) {
+    imported_objects_ += imported.shard.objects().size();
+    converted_ |= imported_objects_ > 0;
+  }
   std::unique_ptr<Slot>& slot = shards_[id];
   slot = std::make_unique<Slot>(
       Slot{std::move(imported.shard), Floor{imported.stamp.applied, imported.stamp.group_time_ms}});

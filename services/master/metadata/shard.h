@@ -208,16 +208,12 @@ class Shard {
   struct Imported;
   // DATA_LOSS on anything malformed or inconsistent. Re-exporting what was imported with its own
   // stamp gives the same bytes.
-  static absl::StatusOr<Imported> Import(ShardId id, uint32_t shard_count, absl::string_view image);
-  // The same into a database. `of_checkpoint`: the database is that of the image's checkpoint.
+  // `of_checkpoint`: `database` is that of the image's checkpoint. `rules`: those of its group's image, to
+  // which it may refer.
   static absl::StatusOr<Imported> Import(ShardId id, uint32_t shard_count, absl::string_view image,
-                                         std::shared_ptr<ObjectDatabase> database,
-                                         bool of_checkpoint);
-  // The same for an image that may refer to the rules in its group's image.
-  static absl::StatusOr<Imported> Import(ShardId id, uint32_t shard_count, absl::string_view image,
-                                         std::shared_ptr<ObjectDatabase> database,
-                                         bool of_checkpoint,
-                                         std::shared_ptr<const SharedRules> rules);
+                                         std::shared_ptr<ObjectDatabase> database = nullptr,
+                                         bool of_checkpoint = false,
+                                         std::shared_ptr<const SharedRules> rules = nullptr);
   // Moves the group times in one record of an image, for a group whose time differs by so much.
   static void ShiftTimes(mlog::ImageRecord& record, int64_t offset_ms);
 

@@ -406,18 +406,6 @@ absl::StatusOr<Shard::Imported> Shard::Reading::Finish(std::optional<uint64_t> n
 }
 
 absl::StatusOr<Shard::Imported> Shard::Import(ShardId id, uint32_t shard_count,
-                                              absl::string_view image) {
-  return Import(id, shard_count, image, nullptr, /*of_checkpoint=*/false);
-}
-
-absl::StatusOr<Shard::Imported> Shard::Import(ShardId id, uint32_t shard_count,
-                                              absl::string_view image,
-                                              std::shared_ptr<ObjectDatabase> database,
-                                              bool of_checkpoint) {
-  return Import(id, shard_count, image, std::move(database), of_checkpoint, nullptr);
-}
-
-absl::StatusOr<Shard::Imported> Shard::Import(ShardId id, uint32_t shard_count,
                                               absl::string_view image,
                                               std::shared_ptr<ObjectDatabase> database,
                                               bool of_checkpoint,
