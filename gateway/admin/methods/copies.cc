@@ -12,7 +12,6 @@
 #include "client/master/retry_loop.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/types/retained.h"
 #include "common/types/unbucketed.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/standby/entry_records.h"

@@ -24,7 +24,6 @@
 #include "common/rpc/server_call.h"
 #include "common/types/error.h"
 #include "common/types/metadata_disks.h"
-#include "common/types/retained.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/disk_erasure.h"
 #include "gateway/admin/methods/identity_plan.h"

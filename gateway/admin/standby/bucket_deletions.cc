@@ -15,7 +15,6 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/retained.h"
 #include "gateway/admin/standby/bucket_settings.h"
 #include "gateway/admin/standby/entries.h"
 #include "gateway/replication/bucket_claims.h"

@@ -11,7 +11,6 @@
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/retained.h"
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"

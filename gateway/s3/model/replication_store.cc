@@ -19,7 +19,6 @@
 #include "common/types/error.h"
 #include "common/types/history.h"
 #include "common/types/reserved_keys.h"
-#include "common/types/retained.h"
 #include "common/types/unbucketed.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_lock.h"
