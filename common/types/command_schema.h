@@ -12,7 +12,7 @@
 
 namespace ballast {
 
-// A command, or a field of one, that was added at a feature level above 0.
+// A command, or a field of one, that not every serving group may log yet.
 struct GatedField {
   std::string name;  // relative to the proto package: "Command.PutInline.value"
   FeatureLevel level = 0;

@@ -10,14 +10,12 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "common/types/error.h"
-#include "common/types/feature_level.h"
 #include "common/types/limits.h"
 
 // What masters and endpoints share of docs/internals/protocols/downtime.md.
 
 namespace ballast {
 
-inline constexpr FeatureLevel kDowntimeLevel = 13;
 // Shorter delays are not reported.
 inline constexpr uint64_t kExpiryDelayMsMin = 3'600'000;
 

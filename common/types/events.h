@@ -7,15 +7,10 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/string_view.h"
-#include "common/types/feature_level.h"
 
 // What masters and endpoints know of bucket notifications (docs/internals/protocols/events.md).
 
 namespace ballast {
-
-inline constexpr FeatureLevel kEventsLevel = 6;
-inline constexpr FeatureLevel kStoredEventsLevel = 12;
-inline constexpr FeatureLevel kLosslessEventsLevel = 13;
 
 // Of one bucket. Part of what the log means.
 inline constexpr size_t kSubscriptionsMax = 100;

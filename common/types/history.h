@@ -5,14 +5,11 @@
 #include <cstdint>
 
 #include "absl/strings/string_view.h"
-#include "common/types/feature_level.h"
 
 // What masters and endpoints know of undo, snapshots (docs/internals/protocols/history.md) and replication to
 // other stores (docs/internals/protocols/replication.md). The limits are part of what the log means.
 
 namespace ballast {
-
-inline constexpr FeatureLevel kHistoryLevel = 9;
 
 // Of one bucket.
 inline constexpr uint64_t kUndoWindowMsMax = uint64_t{366} * 24 * 3'600'000;

@@ -4,14 +4,12 @@
 #include <cstddef>
 
 #include "absl/strings/string_view.h"
-#include "common/types/feature_level.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
 
 namespace ballast {
 
-// From this level on, the inline value of a reserved key may exceed kInlineBytesMax.
-inline constexpr FeatureLevel kInlineRecordsLevel = 11;
+// The inline value of a reserved key may exceed kInlineBytesMax.
 inline constexpr size_t kInlineRecordBytesMax = KiB(1008);
 
 static_assert(kInlineRecordBytesMax + kKeyBytesMax + kUserMetadataBytesMax + KiB(4) <=

@@ -57,7 +57,6 @@ inline constexpr size_t kBatchHandlesMax = 16384;
 inline constexpr size_t kBatchPlacementsMax = 1024;
 inline constexpr size_t kStripePlacementWeight = 3;  // what with_stripes adds to each placement
 inline constexpr size_t kListPageMax = 1000;
-inline constexpr size_t kDelimiterBytesMax = 16;
 inline constexpr size_t kChunkPageMax = 1024;
 inline constexpr size_t kAllocateChunksMax = 256;
 inline constexpr size_t kReportPageChunksMax = 8192;

@@ -4,14 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "common/types/feature_level.h"
-
 // Limits of the master groups in a cluster of ballastd (docs/operations/cluster.md#master-groups).
 
 namespace ballast {
-
-// Introduced the layout of the groups, and the setting for their number.
-inline constexpr FeatureLevel kMasterGroupsLevel = 10;
 
 // The voters of each group, if there are several.
 inline constexpr size_t kSeatsPerGroup = 5;

@@ -6,11 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "common/base/crc32c.h"
-#include "common/types/feature_level.h"
 
 namespace ballast {
-
-inline constexpr FeatureLevel kMetadataConditionLevel = 12;
 
 // The CRC32C of an object's metadata: of each name and value in order, as "LENGTH:BYTES". `entries` are pairs or
 // messages. Logged commands depend on it, so it cannot change.

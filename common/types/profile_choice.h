@@ -5,16 +5,12 @@
 #include <cstdint>
 
 #include "common/types/erasure_profile.h"
-#include "common/types/feature_level.h"
 #include "common/types/usable_bytes.h"
 #include "protos/protection.pb.h"
 
 // The automatic erasure profiles (docs/operations/erasure.md). Pure.
 // In the arguments, no domain is empty and no capacity is 0.
 namespace ballast {
-
-// Of shardctl, from which it accepts ERASURE_MODE_COMPACT.
-inline constexpr FeatureLevel kCompactModeLevel = 8;
 
 // The profile that stores most on these disks, among those that survive as many lost disks and as many
 // lost domains as failures + 1 replicas do. 1+0 if no stripe is better. A narrower stripe is chosen only

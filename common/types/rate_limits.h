@@ -5,11 +5,8 @@
 
 #include "absl/status/status.h"
 #include "common/base/byte_units.h"
-#include "common/types/feature_level.h"
 
 namespace ballast {
-
-inline constexpr FeatureLevel kRateLimitsLevel = 12;
 
 // What each S3 endpoint allows a user or a bucket. 0: unlimited.
 struct RateLimits {

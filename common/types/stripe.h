@@ -6,15 +6,9 @@
 #include "absl/status/status.h"
 #include "absl/types/span.h"
 #include "common/types/erasure_profile.h"
-#include "common/types/feature_level.h"
 #include "protos/common.pb.h"
 
 namespace ballast {
-
-// Logs may contain stripes and protection settings from this level on.
-inline constexpr FeatureLevel kStripesLevel = 5;
-// ConvertChunk may adopt quarantined fragments from this level on.
-inline constexpr FeatureLevel kStripeAdoptionLevel = 8;
 
 inline StripeGeometry GeometryOf(const v1::Stripe& stripe) {
   return {ErasureProfile::Of(stripe), stripe.length_bytes()};

@@ -5,14 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
-#include "common/types/feature_level.h"
 
 namespace ballast {
 
 // In replication, this stands for all keys that are in no bucket and are not reserved
 // (docs/internals/protocols/replication.md#objects-without-a-bucket). No bucket can have the name.
 inline constexpr char kUnbucketed[] = ".unbucketed";
-inline constexpr FeatureLevel kUnbucketedLevel = 11;
 
 // What precedes an object's name in its key.
 inline std::string KeyPrefixOf(absl::string_view bucket) {

@@ -8,7 +8,6 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "common/types/error.h"
-#include "common/types/feature_level.h"
 #include "common/types/limits.h"
 #include "protos/versions.pb.h"
 
@@ -17,7 +16,6 @@
 
 namespace ballast {
 
-inline constexpr FeatureLevel kWriteFenceLevel = 13;
 // The name under which shards keep the fence among their bucket rules.
 inline constexpr char kWriteFenceRules[] = ".ballast";
 inline constexpr int kFencedBucketsMax = 1000;
