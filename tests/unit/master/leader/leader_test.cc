@@ -63,17 +63,6 @@ TEST_F(HeartbeatHandlerTest, MalformedHeartbeatsAreInvalid) {
   EXPECT_THAT(refused([](auto& h) { h.set_address("nonsense"); }), invalid);
 }
 
-TEST_F(HeartbeatHandlerTest, AChunkServerFromBeforeViewsIsRefusedButARelayIsNot) {
-  StartServers(1);
-  v1::Heartbeat heartbeat = server(1).MakeHeartbeat(0);
-  heartbeat.clear_supports_views();
-  server(1).Say(heartbeat);
-  ASSERT_TRUE(server(1).closed().has_value());
-  EXPECT_THAT(*server(1).closed(), HasReason(v1::REASON_INVALID_ARGUMENT));
-  heartbeat.set_no_lists(true);
-  EXPECT_OK(Refusal(member_, heartbeat));
-}
-
 TEST_F(HeartbeatHandlerTest, ARemovedServerIsDroppedAndRefused) {
   StartServers(2);
   SetRegistry({{2, v1::SERVER_STATE_REMOVED}});

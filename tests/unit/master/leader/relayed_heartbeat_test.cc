@@ -43,6 +43,21 @@ TEST_F(NoPlacementTest, NothingIsPlacedOnAServerRegisteredSoAndRefusalsSayWhy) {
   EXPECT_FALSE(status(1).no_placement());
 }
 
+TEST_F(NoPlacementTest, AChunkServerWithoutViewsIsRefusedButARelayIsNot) {
+  RegisterBoth();
+  const auto without_views = [this](uint32_t index) {
+    v1::Heartbeat heartbeat = server(index).MakeHeartbeat(kShards);
+    heartbeat.clear_supports_views();
+    return heartbeat;
+  };
+  server(1).Connect();
+  server(1).Say(without_views(1));
+  ASSERT_TRUE(server(1).closed().has_value());
+  EXPECT_THAT(server(1).closed()->message(), HasSubstr("older than release 1.1"));
+  member_.OnUnaryHeartbeat(std::make_shared<v1::Heartbeat>(without_views(2)), [](const auto&) {});
+  EXPECT_EQ(status(2).liveness(), v1::LIVENESS_ALIVE);
+}
+
 TEST_F(NoPlacementTest, AServerThatMayNotBeUsedIsNotWaitedFor) {
   StartServers(1);
   servers_.push_back(std::make_unique<FakeChunkServer>(member_, 2));  // never heard
