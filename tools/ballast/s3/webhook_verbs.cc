@@ -48,11 +48,8 @@ absl::Status RunWebhookAdd(client::Command& command, const WebhookFlags& flags) 
 
 std::string DescribeBacklog(const api::Webhook& use) {
   if (use.backlog_events() == 0) return "none";
-  return absl::StrCat(
-      use.backlog_events(), ", the oldest of ", ListedDate(use.oldest_unix_ms()),
-      use.full_shards() == 0
-          ? absl::StrCat("; ", use.used_percent(), " % of the limit")
-          : absl::StrCat("; FULL in ", use.full_shards(), " shard(s), which refuse changes"));
+  return absl::StrCat(use.backlog_events(), ", the oldest of ", ListedDate(use.oldest_unix_ms()),
+                      "; ", use.used_percent(), " % of the limit");
 }
 
 absl::Status RunWebhookList(client::Command& command) {
