@@ -256,11 +256,11 @@ nav:
           - services/master: source/services/master/README.md
           - services/chunkserver: source/services/chunkserver/README.md
           - client: source/client/README.md
+          - gateway: source/admin/README.md
+          - s3: source/s3/README.md
           - gateway: source/gateway/README.md
-          - gateway/s3: source/gateway/s3/README.md
-          - gateway/json: source/gateway/json/README.md
-          - tools: source/tools/README.md
-          - node: source/node/README.md
+          - tools: source/programs/ballast/README.md
+          - node: source/programs/ballastd/README.md
           - console: source/console/README.md
           - bench: source/bench/README.md
           - tests: source/tests/README.md

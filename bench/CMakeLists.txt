@@ -18,7 +18,7 @@ if(BALLAST_GRPC)
     DEPS common_cli common_rpc common_routing etcd_messages)
   ballast_binary(data_bench
     SOURCES chunks/data_bench.cc common/raw_reference.cc
-    DEPS client_chunk_io common_cli)
+    DEPS client common_cli)
   add_dependencies(data_bench chunkserver)
   ballast_binary(heartbeats_bench
     SOURCES cluster/heartbeats_bench.cc cluster/heartbeats_report.cc
@@ -75,7 +75,7 @@ if(BALLAST_GRPC)
     DEPS common_base)
   ballast_binary(reference_server
     SOURCES erasure/reference_server.cc
-    DEPS s3_http OpenSSL::SSL)
+    DEPS s3_logic OpenSSL::SSL)
   # Built by `./dev bench` and, so that they do not rot, by `./dev test --full`; the two that are tests always.
   set(benches meta_bench data_bench heartbeats_bench replica_memory_bench heal_bench read_cache_bench copysets_bench
       configurations_bench linearizability_bench objects_bench shards_bench hard_disk_model reference_server)

@@ -10,15 +10,14 @@
 #include "client/admin/disk_states.h"
 #include "client/admin/member_status.h"
 #include "client/client_state.h"
-#include "client/object/object_copier.h"
 #include "client/object/object_lister.h"
-#include "common/base/crc32c.h"
+#include "client/object/object_reader.h"
+#include "common/base/crc.h"
 #include "common/base/status_macros.h"
-#include "common/rpc/controller_route.h"
-#include "common/rpc/known_controllers.h"
-#include "common/rpc/patience.h"
-#include "common/types/encryption_names.h"
+#include "common/rpc/peers/controller_route.h"
+#include "common/rpc/peers/patience.h"
 #include "common/types/error.h"
+#include "common/types/objects/encryption_names.h"
 
 namespace ballast::client {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "client/admin/maintenance_client.h"
 #include "client/admin/member_status.h"
-#include "client/object/object_copier.h"
 #include "client/object/object_lister.h"
+#include "client/object/object_reader.h"
 #include "client/object/uploads.h"
 #include "client/public/client.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"

@@ -14,7 +14,7 @@
 #include "client/object/object_writer.h"
 #include "client/object/uploads.h"
 #include "common/base/uuid.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 #include "common/types/limits.h"
 
 namespace ballast::client {

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/credentials.h"
 
-#include <cstdlib>
-#include <optional>
-#include <system_error>
-#include <utility>
 #include "absl/strings/str_cat.h"
 #include "client/admin/local_channel.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/rpc/dialing.h"
-#include "common/rpc/own_address.h"
-#include "common/rpc/process_security.h"
-#include "common/rpc/server_call.h"
+#include "common/rpc/peers/dialing.h"
+#include "common/rpc/server/own_address.h"
+#include "common/rpc/server/server_call.h"
+#include "common/rpc/trust/process_security.h"
 #include "common/security/security_directory.h"
 #include "protos/cluster_service.pb.h"
+#include <cstdlib>
+#include <optional>
+#include <system_error>
+#include <utility>
 
 namespace ballast::client {
 namespace {

@@ -13,7 +13,7 @@
 #include "common/security/certificates.h"
 
 // How a client process gets its certificate. The result applies to the whole process
-// (common/rpc/process_security.h).
+// (common/rpc/trust/process_security.h).
 
 namespace ballast::client {
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # console_assets.sh SOURCE OUTPUT: bundles the web application, and writes a C file that embeds it for
-# gateway/console/pages.cc. Without its npm packages, the only page says how to get them.
+# admin/console/console.cc. Without its npm packages, the only page says how to get them.
 set -euo pipefail
 source="$1" output="$2" files="$2.files"
 rm -rf "$files" && mkdir -p "$files"

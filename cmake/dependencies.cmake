@@ -17,11 +17,11 @@ if(NOT Protobuf_FOUND)
   find_package(Protobuf MODULE REQUIRED)
 endif()
 find_package(spdlog REQUIRED)         # log lines (common/base/log.cc only)
-find_package(Boost CONFIG REQUIRED)   # HTTP heads, sockets and byte order (gateway/s3 only), headers alone
+find_package(Boost CONFIG REQUIRED)   # HTTP heads, sockets and byte order (s3 only), headers alone
 find_package(nlohmann_json REQUIRED)  # JSON
 find_package(pugixml REQUIRED)        # the documents of S3
 find_package(OpenSSL REQUIRED)        # TLS, hashes and signatures there
-find_package(ZLIB REQUIRED)           # large system records (client/records only)
+find_package(ZLIB REQUIRED)           # large system records (catalog/records only)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)      # CRC32C and Reed-Solomon (common/base only)
 pkg_check_modules(ROCKSDB REQUIRED IMPORTED_TARGET rocksdb)   # objects on disk (common/store only)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)  # stable hashes (common/routing), checksums of S3
@@ -30,7 +30,7 @@ pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-pull)  # me
 
 find_package(msgpack-cxx CONFIG REQUIRED NAMES msgpack-cxx msgpack msgpackc-cxx)  # MinIO's xl.meta, headers alone
 pkg_check_modules(ZIP REQUIRED IMPORTED_TARGET libzip)        # MinIO's archive of identities
-pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-cpp)     # provisioning files (tools/apply only)
+pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-cpp)     # provisioning files (importer/apply only)
 include(${CMAKE_CURRENT_LIST_DIR}/small_libraries.cmake)      # Argon2, cjose, HighwayHash and rabbitmq-c
 
 # The allocator of master and ballastd. AddressSanitizer brings its own.
@@ -43,8 +43,8 @@ endif()
 if(BALLAST_GRPC)
   find_package(gRPC CONFIG REQUIRED)  # transport of every conversation
   pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)  # the HTTP client of `ballast import` and of webhooks
-  pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap lber)   # directories (gateway/s3/ldap only)
-  pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)  # Kafka (gateway/s3/brokers only)
+  pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap lber)   # directories (s3/integrations/ldap only)
+  pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)  # Kafka (s3/integrations/brokers only)
 endif()
 
 if(BALLAST_TESTS)

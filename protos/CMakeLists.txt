@@ -22,19 +22,19 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     master_service.proto
     chunkserver_control_service.proto
     chunkserver_data_service.proto
-    chunkserver_local.proto
+    internal/chunkserver_local.proto
     chunkserver_bulk.proto
-    migration_service.proto
+    internal/migration_service.proto
     backup_service.proto
-    backup_log.proto
+    internal/backup_log.proto
     gateway_service.proto
-    raft_service.proto
-    shardctl_log.proto
-    master_history_log.proto
-    master_parts_log.proto
-    master_records_log.proto
-    master_log.proto
-    minio_service.proto)
+    internal/raft_service.proto
+    internal/shardctl_log.proto
+    internal/master_history_log.proto
+    internal/master_parts_log.proto
+    internal/master_records_log.proto
+    internal/master_log.proto
+    internal/minio_service.proto)
 
 # The services of gateway/, which are served from their descriptors and need no stubs.
 ballast_protos(MESSAGES gateway_protos
@@ -59,6 +59,6 @@ ballast_protos(MESSAGES gateway_protos
     admin_views.proto
     admin_service.proto
     object_service.proto
-    recovery_log.proto)
+    internal/recovery_log.proto)
 target_link_libraries(gateway_protos PUBLIC ballast_protos)
 target_compile_options(gateway_protos PRIVATE -O1)

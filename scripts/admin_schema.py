@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Generates the OpenAPI document, the TypeScript types and the table of methods of the admin service.
 
-The schemas describe the JSON that gateway/admin/message_json.cc reads and writes, which is not the standard JSON
+The schemas describe the JSON that admin/message_json.cc reads and writes, which is not the standard JSON
 mapping of proto3.
 """
 

@@ -32,7 +32,7 @@ run_fmt() {
 
 # Headers that no source includes first, NUL-separated. Compiling each source alone checks the others.
 unchecked_headers() {
-  comm -z -23 <(sources '*.h' ':!:common/raft/craft_shim_internal.h' | sort -z) \
+  comm -z -23 <(sources '*.h' ':!:common/raft/log/craft_shim_internal.h' | sort -z) \
     <(sources '*.cc' | xargs -0 grep -h -m 1 '^#include' | cut -d '"' -f 2 | tr '\n' '\0' | sort -zu)
 }
 

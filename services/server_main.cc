@@ -9,8 +9,8 @@
 #include "common/base/status_macros.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
-#include "common/env/file_system.h"
-#include "common/env/private_files.h"
+#include "common/env/files/file_system.h"
+#include "common/env/files/private_files.h"
 #include "common/env/process_memory.h"
 #include "common/metrics/exporter.h"
 

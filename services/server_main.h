@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/rpc/trust_agent.h"
+#include "common/rpc/trust/trust_agent.h"
 
 // The process around shardctl, master and chunkserver.
 

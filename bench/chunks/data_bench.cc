@@ -32,7 +32,7 @@
 #include "common/base/check.h"
 #include "common/base/rng.h"
 #include "common/cli/command_line.h"
-#include "common/rpc/bulk_channel.h"
+#include "common/rpc/bulk/bulk_channel.h"
 
 namespace ballast::bench {
 namespace {

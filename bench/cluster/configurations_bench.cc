@@ -14,7 +14,7 @@
 #include "common/cli/command_line.h"
 #include "common/env/executor.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/shardctl_watcher.h"
+#include "common/rpc/peers/shardctl_watcher.h"
 #include "common/rpc/status_bridge.h"
 #include "protos/shardctl_service.grpc.pb.h"
 

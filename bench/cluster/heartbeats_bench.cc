@@ -25,7 +25,7 @@
 #include "common/base/check.h"
 #include "common/cli/command_line.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/status_bridge.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"
 #include "protos/shardctl_service.grpc.pb.h"

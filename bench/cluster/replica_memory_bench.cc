@@ -15,14 +15,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/cli/command_line.h"
 #include "common/routing/replica_digest.h"
 #include "common/routing/shard_router.h"
-#include "common/types/stripe.h"
-#include "protos/master_log.pb.h"
+#include "common/types/chunks/stripe.h"
+#include "protos/internal/master_log.pb.h"
 #include "services/master/fleet/replica_map.h"
-#include "services/master/maintenance/repair_queue.h"
+#include "services/master/maintenance/repair/repair_queue.h"
 #include "services/master/metadata/machine_catalog.h"
 #include "services/master/metadata/master_machine.h"
 

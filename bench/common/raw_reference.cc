@@ -17,7 +17,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 
 namespace ballast::bench {
 namespace {

@@ -18,7 +18,7 @@
 #include "absl/strings/string_view.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 
 namespace ballast::bench {
 

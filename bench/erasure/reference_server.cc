@@ -30,8 +30,7 @@
 #include "bench/erasure/reference_disk.h"
 #include "bench/erasure/reference_peer.h"
 #include "common/base/reed_solomon.h"
-#include "gateway/s3/body/background_hasher.h"
-#include "gateway/s3/body/md5.h"
+#include "s3/body/md5.h"
 
 namespace ballast::bench {
 namespace {

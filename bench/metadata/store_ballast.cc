@@ -2,10 +2,10 @@
 // The masters of group 1, with small values that are kept in their log.
 #include "absl/strings/str_cat.h"
 #include "bench/metadata/store.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 #include "protos/master_service.pb.h"
 
 namespace ballast::bench {

@@ -19,12 +19,12 @@
 #include "common/base/check.h"
 #include "common/base/rng.h"
 #include "common/cli/command_line.h"
-#include "services/master/maintenance/balance_goal.h"
-#include "services/master/maintenance/rebalance_episode.h"
-#include "services/master/maintenance/repair_planner.h"
-#include "services/master/maintenance/repair_queue.h"
-#include "services/master/metadata/chunk_catalog.h"
-#include "services/master/metadata/heat.h"
+#include "services/master/maintenance/balance/balance_goal.h"
+#include "services/master/maintenance/balance/rebalance_episode.h"
+#include "services/master/maintenance/repair/repair_planner.h"
+#include "services/master/maintenance/repair/repair_queue.h"
+#include "services/master/metadata/chunks/chunk_catalog.h"
+#include "services/master/metadata/chunks/heat.h"
 
 namespace ballast::master {
 namespace {

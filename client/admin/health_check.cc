@@ -3,8 +3,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "common/rpc/grpc_server.h"
-#include "common/rpc/health_check.h"
+#include "common/rpc/peers/health_check.h"
+#include "common/rpc/server/grpc_server.h"
 
 namespace ballast::client {
 

@@ -7,7 +7,7 @@
 
 #include "absl/algorithm/container.h"
 #include "common/env/optional_thread.h"
-#include "common/rpc/patience.h"
+#include "common/rpc/peers/patience.h"
 #include "protos/membership_service.pb.h"
 
 namespace ballast::client {

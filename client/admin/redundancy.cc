@@ -7,12 +7,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"
-#include "client/admin/findings.h"
 #include "client/admin/member_status.h"
-#include "client/admin/redundancy_rules.h"
+#include "client/health/findings.h"
+#include "client/health/redundancy_rules.h"
 #include "common/base/printable.h"
-#include "common/rpc/patience.h"
-#include "common/types/metadata_disks.h"
+#include "common/rpc/peers/patience.h"
+#include "common/types/cluster/nodes.h"
 
 namespace ballast::client {
 namespace {

@@ -13,10 +13,10 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
-#include "client/admin/machines.h"
+#include "client/admin/disk_states.h"
 #include "common/base/printable.h"
-#include "common/types/node_addresses.h"
-#include "common/types/server_place.h"
+#include "common/types/cluster/nodes.h"
+#include "common/types/cluster/server_place.h"
 
 namespace ballast::client {
 namespace {

@@ -7,10 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
-#include "common/raft/wire_bytes.h"
+#include "common/raft/storage/wire_bytes.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/feature_level.h"
 #include "common/types/limits.h"
-#include "common/types/shard_config.h"
 
 namespace ballast::backup {
 namespace {

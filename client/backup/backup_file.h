@@ -10,9 +10,9 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/base/crc32c.h"
-#include "common/env/file_system.h"
-#include "protos/backup_log.pb.h"
+#include "common/base/crc.h"
+#include "common/env/files/file_system.h"
+#include "protos/internal/backup_log.pb.h"
 
 // The backup file (docs/internals/formats/backup_file.md). Nothing here is thread-safe.
 

@@ -10,7 +10,7 @@
 #include "absl/time/time.h"
 #include "client/backup/backup_file.h"
 #include "client/master/master_api.h"
-#include "common/env/file_system.h"
+#include "common/env/files/file_system.h"
 
 namespace ballast::backup {
 

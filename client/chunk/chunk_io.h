@@ -12,10 +12,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
+#include "common/types/chunks/local_chunk.h"
 #include "common/types/ids.h"
 #include "common/types/limits.h"
-#include "common/types/local_chunk.h"
 #include "protos/chunkserver_data_service.pb.h"
 #include "protos/common.pb.h"
 
@@ -117,7 +117,7 @@ struct ChunkReadRequest {
 };
 
 // Marks the error of a request that was given up because its server did not respond to probes
-// (common/rpc/peer_watch.h). The other servers of that machine are then probably silent too.
+// (common/rpc/peers/peer_watch.h). The other servers of that machine are then probably silent too.
 inline constexpr char kSilencePayload[] = "ballast.client/silence";
 inline bool IsSilence(const absl::Status& status) {
   return status.GetPayload(kSilencePayload).has_value();

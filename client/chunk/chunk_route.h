@@ -1,8 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "client/chunk/chunk_io.h"
 #include "client/chunk/chunk_transport.h"
 #include "client/chunk/range_receiver.h"
+#include "common/types/error.h"
 
 namespace ballast::client {
 
@@ -27,5 +34,40 @@ class ChunkRoute : public ChunkTransport {
                                              const v1::CopyChunkRequest& from) override;
   ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) final;
 };
+
+inline absl::Status AsSilence(absl::Status status) {
+  status.SetPayload(kSilencePayload, absl::Cord());
+  return status;
+}
+
+// The error of one of several parallel writes, as a chain would report it: it names `server`, the first of
+// that write, unless it names a later one.
+inline absl::Status NamingServer(const absl::Status& status, const v1::ReplicaLocation& server) {
+  v1::ErrorDetail detail = DetailOf(status).value_or(v1::ErrorDetail());
+  if (!detail.server_id().empty()) return status;
+  if (detail.reason() == v1::REASON_UNSPECIFIED) detail.set_reason(v1::REASON_CHAIN_FAILED);
+  detail.set_server_id(server.server_id());
+  const absl::Status named = MakeError(detail, status.message());
+  return IsSilence(status) ? AsSilence(named) : named;
+}
+
+// The servers whose silence or stalled disk ends the write.
+inline std::vector<std::string> WatchedAddresses(const ChunkWriteRequest& request) {
+  std::vector<std::string> addresses;
+  for (size_t i = 0; request.leave_if_silent && i < request.chain.size(); ++i) {
+    addresses.push_back(request.chain[i].address());
+  }
+  return addresses;
+}
+
+// The connection was lost, as opposed to a refusal by the server.
+inline bool IsConnectionLoss(const absl::Status& status) {
+  return absl::IsUnavailable(status) && ReasonOf(status) == v1::REASON_UNSPECIFIED;
+}
+
+// Unlike silence, this says nothing about the other servers of the machine.
+inline absl::Status DiskStalled() {
+  return absl::DeadlineExceededError("the disk does not respond");
+}
 
 }  // namespace ballast::client

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/types/cluster/server_place.h"
 #include "common/types/limits.h"
-#include "common/types/server_place.h"
 
 namespace ballast::client {
 namespace {

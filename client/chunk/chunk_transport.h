@@ -10,10 +10,9 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "client/chunk/chunk_caches.h"
 #include "client/chunk/chunk_io.h"
 #include "client/chunk/chunk_upload.h"
-#include "client/chunk/frame_indexes.h"
-#include "client/chunk/verified_decodes.h"
 #include "common/env/clock.h"
 
 namespace ballast::client {

@@ -8,7 +8,7 @@
 #include "client/chunk/chunk_transport.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
-#include "common/types/blocks.h"
+#include "common/types/chunks/blocks.h"
 #include "common/types/error.h"
 
 namespace ballast::client {

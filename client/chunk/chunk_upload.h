@@ -11,7 +11,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "client/chunk/chunk_io.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 
 namespace ballast::client {
 

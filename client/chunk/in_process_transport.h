@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "client/chunk/chunk_route.h"
-#include "common/rpc/buffer_pool.h"
-#include "common/types/local_chunk.h"
+#include "common/rpc/bulk/buffer_pool.h"
+#include "common/types/chunks/local_chunk.h"
 
 namespace ballast::client {
 
@@ -37,5 +37,13 @@ class InProcessTransport final : public ChunkRoute {
   const std::shared_ptr<BufferPool> buffers_;
   const OpenUpload otherwise_;
 };
+
+// Reads a range from the file that a server on this machine has lent, as far as it is in memory: a file
+// has no time limit, so the disk is left to the server. Errors are the sink's.
+// Requires: `receiver` has nothing yet.
+absl::StatusOr<ChunkRoute::ReadEnd> ReadLentChunk(const LocalChunk& chunk,
+                                                  const ChunkReadRequest& request,
+                                                  BufferPool& buffers, RangeReceiver& receiver,
+                                                  ChunkSink sink);
 
 }  // namespace ballast::client

@@ -9,16 +9,16 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/chunk/lent_chunk.h"
-#include "client/chunk/server_error.h"
+#include "client/chunk/chunk_route.h"
+#include "client/chunk/in_process_transport.h"
 #include "client/outcome.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/rpc/peer_watch.h"
-#include "common/types/blocks.h"
+#include "common/rpc/peers/peer_watch.h"
+#include "common/types/chunks/blocks.h"
 #include "common/types/error.h"
-#include "protos/chunkserver_local.pb.h"
+#include "protos/internal/chunkserver_local.pb.h"
 
 namespace ballast::client {
 namespace {

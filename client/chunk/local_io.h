@@ -15,8 +15,8 @@
 #include "client/chunk/chunk_route.h"
 #include "client/chunk/range_receiver.h"
 #include "common/base/steady_time.h"
-#include "common/env/local_socket.h"
-#include "common/rpc/buffer_pool.h"
+#include "common/env/sockets/local_socket.h"
+#include "common/rpc/bulk/buffer_pool.h"
 
 namespace ballast::client {
 

@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "common/rpc/raw_block_codec.h"
-#include "common/types/blocks.h"
+#include "common/rpc/bulk/raw_block_codec.h"
+#include "common/types/chunks/blocks.h"
 
 namespace ballast::client {
 

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "client/chunk/chunk_io.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 
 namespace ballast::client {
 

@@ -14,7 +14,7 @@
 #include "common/env/semaphore.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/grpc_process.h"
-#include "common/rpc/peer_watch.h"
+#include "common/rpc/peers/peer_watch.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
 

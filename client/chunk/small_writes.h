@@ -20,7 +20,7 @@
 #include "absl/types/span.h"
 #include "client/chunk/chunk_io.h"
 #include "common/base/steady_time.h"
-#include "common/rpc/bulk_channel.h"
+#include "common/rpc/bulk/bulk_channel.h"
 
 namespace ballast::client {
 

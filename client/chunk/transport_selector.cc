@@ -7,12 +7,12 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "client/chunk/server_error.h"
+#include "client/chunk/chunk_route.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
-#include "common/rpc/bulk_limits.h"
+#include "common/rpc/bulk/bulk_limits.h"
 #include "common/types/error.h"
-#include "common/types/view_handle.h"
+#include "common/types/objects/buckets.h"
 
 namespace ballast::client {
 namespace {

@@ -7,7 +7,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/delay_estimator.h"
 #include "common/base/steady_time.h"
-#include "common/rpc/patience.h"
+#include "common/rpc/peers/patience.h"
 
 namespace ballast::client {
 

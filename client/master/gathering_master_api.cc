@@ -10,7 +10,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/master/batch_size.h"
+#include "client/master/master_api.h"
 #include "client/outcome.h"
 #include "common/env/semaphore.h"
 

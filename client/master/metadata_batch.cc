@@ -3,7 +3,7 @@
 #include <map>
 #include <utility>
 
-#include "client/master/batch_size.h"
+#include "client/master/master_api.h"
 #include "client/master/metadata_client.h"
 #include "client/outcome.h"
 #include "common/base/status_macros.h"

@@ -2,15 +2,18 @@
 #include "client/master/metadata_client.h"
 
 #include <algorithm>
+#include <map>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/master/writer_scope.h"
 #include "client/outcome.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
-#include "common/types/key.h"
 #include "common/types/limits.h"
+#include "common/types/objects/key.h"
 
 namespace ballast::client {
 namespace {
@@ -259,6 +262,206 @@ absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetStoredLayout(
   request.set_with_stripes(true);
   request.set_with_content(true);
   return AskForVersion<v1::GetObjectResponse>(*this, request, version_id, as_of, control);
+}
+
+// Moves of replicas: long calls that are not repeated when their answer is lost.
+
+namespace {
+
+// master_service.proto: MoveReplicasRequest.
+constexpr size_t kMovesPerCallMax = 1024;
+
+}  // namespace
+
+struct MetadataClient::MoveState {
+  struct Item {
+    v1::MoveReplicasRequest::Move move;
+    bool done = false;
+    MoveOutcome outcome;
+  };
+  std::vector<Item> items;
+
+  void Finish(size_t i, absl::Status status, uint64_t bytes_copied = 0) {
+    items[i].done = true;
+    items[i].outcome = {std::move(status), bytes_copied};
+  }
+};
+
+std::vector<MoveOutcome> MetadataClient::MoveReplicas(
+    std::vector<v1::MoveReplicasRequest::Move> moves, absl::Duration call_timeout,
+    const CallControl& control) {
+  MoveState state;
+  for (v1::MoveReplicasRequest::Move& move : moves) {
+    state.items.emplace_back().move = std::move(move);
+  }
+  RetryLoop loop(env_, control.limits.value_or(limits_), control.cancel);
+  absl::Status status = RunMoveRound(state, call_timeout, control);
+  while (!status.ok() && loop.AgainUnsent(status)) {
+    status = RunMoveRound(state, call_timeout, control);
+  }
+  std::vector<MoveOutcome> outcomes;
+  outcomes.reserve(state.items.size());
+  for (size_t i = 0; i < state.items.size(); ++i) {
+    if (!state.items[i].done) {
+      state.Finish(i, loop.Explain(status));
+    }
+    outcomes.push_back(std::move(state.items[i].outcome));
+  }
+  return outcomes;
+}
+
+// Calls for every group with moves that are not done, the groups beside each other. OK when all are
+// done; otherwise an error that tells the retry policy how long to wait.
+absl::Status MetadataClient::RunMoveRound(MoveState& state, absl::Duration call_timeout,
+                                          const CallControl& control) {
+  absl::Status worst;
+  std::map<GroupId, std::vector<size_t>> by_group;
+  for (size_t i = 0; i < state.items.size(); ++i) {
+    if (state.items[i].done) {
+      continue;
+    }
+    const auto route = routing_.Find(Target(ChunkHandle(state.items[i].move.handle()).shard()));
+    if (route.ok()) {
+      by_group[route->group].push_back(i);
+    } else if (OutcomeOf(route.status()) == TryOutcome::kFinal) {
+      state.Finish(i, route.status());
+    } else {
+      worst = route.status();
+    }
+  }
+  std::vector<absl::Status> statuses(by_group.size());
+  std::vector<std::thread> threads;
+  size_t next = 0;
+  for (const auto& entry : by_group) {
+    // Each thread has items and a status of its own.
+    threads.emplace_back(
+        [&, indexes = &entry.second, group = entry.first, status = &statuses[next++]] {
+          for (size_t begin = 0; begin < indexes->size(); begin += kMovesPerCallMax) {
+            const size_t end = std::min(begin + kMovesPerCallMax, indexes->size());
+            status->Update(CallMoves(state, {indexes->begin() + begin, indexes->begin() + end},
+                                     group, CallContext{call_timeout, control.cancel}));
+          }
+        });
+  }
+  for (std::thread& thread : threads) {
+    thread.join();
+  }
+  for (const absl::Status& status : statuses) {
+    worst.Update(status);
+  }
+  return worst;
+}
+
+// One call. OK if its moves are done, however they ended; otherwise those that are not were not begun.
+absl::Status MetadataClient::CallMoves(MoveState& state, const std::vector<size_t>& indexes,
+                                       GroupId group, const CallContext& context) {
+  if (context.cancel != nullptr && context.cancel->cancelled()) {
+    for (const size_t i : indexes) {
+      state.Finish(i, absl::CancelledError("cancelled before it began"));
+    }
+    return absl::OkStatus();
+  }
+  absl::StatusOr<Route> found = routing_.Find(Target(group));
+  if (!found.ok()) {
+    return GroupLeft(found.status());
+  }
+  Route& route = *found;
+  v1::MoveReplicasRequest request;
+  for (const size_t i : indexes) {
+    *request.add_moves() = state.items[i].move;
+  }
+  v1::MoveReplicasResponse response;
+  absl::Status status = api_.Call(route.address, context, request, &response);
+  if (status.ok() && response.outcomes_size() != static_cast<int>(indexes.size())) {
+    status = absl::InternalError("the master returned the wrong number of move results");
+  }
+  if (status.ok()) {
+    absl::Status waiting;
+    for (size_t n = 0; n < indexes.size(); ++n) {
+      const auto& outcome = response.outcomes(static_cast<int>(n));
+      const absl::Status one = StatusOf(outcome);
+      const v1::Reason reason = ReasonOf(one);
+      if (reason == v1::REASON_WRONG_GROUP || reason == v1::REASON_NOT_READY) {
+        // The chunk's shard is on its way to another group, or there already.
+        route.shard = ChunkHandle(state.items[indexes[n]].move.handle()).shard();
+        LearnFrom(route, one);
+        waiting = one;
+        continue;
+      }
+      state.Finish(indexes[n], one, outcome.bytes_copied());
+    }
+    return waiting;
+  }
+  LearnFrom(route, status);
+  const TryOutcome outcome = OutcomeOf(status);
+  if (outcome == TryOutcome::kNotExecuted) {
+    return status;
+  }
+  for (const size_t i : indexes) {
+    state.Finish(i, outcome == TryOutcome::kUnknown ? OutcomeUnknown(status.message()) : status);
+  }
+  return absl::OkStatus();
+}
+
+std::optional<v1::RequestId> RequestIdentity::Begin(ShardId shard) {
+  absl::MutexLock lock(&mu_);
+  const auto it = sessions_.find(shard);
+  if (it == sessions_.end()) {
+    return std::nullopt;
+  }
+  Session& session = it->second;
+  if (session.incomplete.empty()) session.previous_use = std::exchange(session.last_use, ++uses_);
+  const uint64_t sequence = session.next_sequence++;
+  session.incomplete.insert(sequence);
+  v1::RequestId request;
+  request.set_session_id(session.id.value());
+  request.set_sequence(sequence);
+  request.set_first_incomplete(*session.incomplete.begin());
+  request.set_writer(WriterScope::Current());
+  return request;
+}
+
+void RequestIdentity::Finish(const v1::RequestId& request) {
+  absl::MutexLock lock(&mu_);
+  const SessionId id(request.session_id());
+  const auto it = sessions_.find(ShardOf(id));
+  if (it != sessions_.end() && it->second.id == id) {
+    it->second.incomplete.erase(request.sequence());
+  }
+}
+
+bool RequestIdentity::Adopt(ShardId shard, SessionId session) {
+  absl::MutexLock lock(&mu_);
+  return sessions_.try_emplace(shard, Session{session, 1, {}, uses_}).second;
+}
+
+void RequestIdentity::Expire(SessionId session) {
+  absl::MutexLock lock(&mu_);
+  const auto it = sessions_.find(ShardOf(session));
+  if (it != sessions_.end() && it->second.id == session) {
+    const uint64_t idle_since = it->second.previous_use;
+    sessions_.erase(it);
+    std::erase_if(sessions_, [idle_since](const auto& other) {
+      return other.second.incomplete.empty() && other.second.last_use <= idle_since;
+    });
+  }
+}
+
+std::set<ShardId> RequestIdentity::Shards() {
+  absl::MutexLock lock(&mu_);
+  std::set<ShardId> shards;
+  for (const auto& [shard, session] : sessions_) shards.insert(shards.end(), shard);
+  return shards;
+}
+
+std::vector<SessionId> RequestIdentity::TakeAll() {
+  absl::MutexLock lock(&mu_);
+  std::vector<SessionId> ids;
+  for (const auto& [shard, session] : sessions_) {
+    ids.push_back(session.id);
+  }
+  sessions_.clear();
+  return ids;
 }
 
 }  // namespace ballast::client

@@ -4,6 +4,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/types/error.h"
 
 namespace ballast::client {
 namespace {
@@ -86,6 +88,93 @@ absl::Status Annotate(const absl::Status& status, absl::string_view prefix) {
     annotated.SetPayload(type, payload);
   });
   return annotated;
+}
+
+namespace {
+
+// Tries in a row that may follow a routing hint without a pause. Two members that each name the other must
+// not make the caller spin.
+constexpr int kHintsWithoutWait = 3;
+
+// Doubling more often than this would only overflow; wait_max cuts long before.
+constexpr int kDoublingsMax = 30;
+
+absl::Duration HintedWait(const absl::Status& status) {
+  const auto detail = DetailOf(status);
+  return detail.has_value() ? absl::Milliseconds(detail->retry_after_ms()) : absl::ZeroDuration();
+}
+
+// A group is without a leader for less than a second: nobody should sleep through its return.
+constexpr absl::Duration kShortWait = absl::Milliseconds(100);
+// A shard on its way between two groups, which name each other, is without one for some milliseconds.
+constexpr absl::Duration kHandOverWait = absl::Milliseconds(5);
+
+}  // namespace
+
+TryOutcome OutcomeOf(const absl::Status& status) {
+  if (status.ok()) {
+    return TryOutcome::kSuccess;
+  }
+  switch (ReasonOf(status)) {
+    case v1::REASON_UNSPECIFIED:
+      break;
+    case v1::REASON_NOT_LEADER:
+    case v1::REASON_WRONG_GROUP:
+    case v1::REASON_NOT_READY:
+    case v1::REASON_OVERLOADED:
+    case v1::REASON_CHUNK_UNAVAILABLE:
+    case v1::REASON_PEER_UNREACHABLE:
+    case v1::REASON_SHARDS_MOVING:
+    case v1::REASON_CHAIN_FAILED:
+      return TryOutcome::kNotExecuted;
+    case v1::REASON_OUTCOME_UNKNOWN:
+      return TryOutcome::kUnknown;
+    default:
+      return TryOutcome::kFinal;
+  }
+  switch (status.code()) {
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kDeadlineExceeded:
+    case absl::StatusCode::kCancelled:
+    case absl::StatusCode::kUnknown:
+    case absl::StatusCode::kInternal:
+    case absl::StatusCode::kResourceExhausted:
+      return TryOutcome::kUnknown;
+    default:
+      return TryOutcome::kFinal;
+  }
+}
+
+bool IsRoutingHint(const absl::Status& status) {
+  const auto detail = DetailOf(status);
+  if (!detail.has_value()) {
+    return false;
+  }
+  return detail->reason() == v1::REASON_WRONG_GROUP ||
+         (detail->reason() == v1::REASON_NOT_LEADER && !detail->leader_address().empty());
+}
+
+RetryDecision DecideRetry(const RetryLimits& limits, int tries, absl::Duration elapsed,
+                          const absl::Status& status, Rng& rng, int hints) {
+  CHECK_GE(tries, 1);
+  CHECK(!status.ok());
+  const TryOutcome outcome = OutcomeOf(status);
+  if (outcome == TryOutcome::kFinal || (limits.tries_max > 0 && tries >= limits.tries_max)) {
+    return {};
+  }
+  absl::Duration wait = absl::ZeroDuration();
+  if (hints >= kHintsWithoutWait || !IsRoutingHint(status)) {
+    const int doublings = std::min(tries - 1 - std::min(hints, kHintsWithoutWait), kDoublingsMax);
+    const absl::Duration soon = IsRoutingHint(status) ? kHandOverWait : kShortWait;
+    const absl::Duration full = std::min({limits.first_wait * (int64_t{1} << doublings),
+                                          limits.wait_max, std::max(soon, elapsed / 4)});
+    wait = full * (0.5 + 0.5 * rng.Fraction());
+  }
+  const absl::Duration left = limits.total - elapsed - kLastTry;
+  if (left <= absl::ZeroDuration()) {
+    return {};
+  }
+  return {true, std::min(std::max(wait, HintedWait(status)), left)};
 }
 
 }  // namespace ballast::client

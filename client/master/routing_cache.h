@@ -13,8 +13,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/ids.h"
-#include "common/types/shard_config.h"
 #include "protos/shardctl_service.pb.h"
 
 namespace ballast::client {

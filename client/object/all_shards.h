@@ -13,9 +13,9 @@
 #include "absl/status/statusor.h"
 #include "client/master/metadata_client.h"
 #include "common/base/status_macros.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "common/types/shard_set.h"
 
 // Reads whose responses name the shards that they cover.
 

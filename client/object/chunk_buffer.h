@@ -7,10 +7,8 @@
 
 #include "absl/status/statusor.h"
 #include "client/chunk/chunk_io.h"
-#include "client/object/stream_memory.h"
 #include "client/object/transfer_memory.h"
-#include "client/object/write_memory.h"
-#include "common/env/local_socket.h"
+#include "common/env/sockets/local_socket.h"
 
 namespace ballast::client {
 

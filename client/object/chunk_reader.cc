@@ -8,7 +8,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "common/types/view_handle.h"
+#include "common/types/objects/buckets.h"
 
 namespace ballast::client {
 namespace {

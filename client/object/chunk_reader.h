@@ -15,7 +15,7 @@
 #include "client/object/chunk_pages.h"
 #include "client/object/read_ahead.h"
 #include "client/public/options.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/base/rng.h"
 
 namespace ballast::client {

@@ -11,8 +11,8 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/key.h"
 #include "common/types/limits.h"
+#include "common/types/objects/key.h"
 
 namespace ballast::client {
 namespace {

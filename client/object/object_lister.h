@@ -10,8 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/master/metadata_client.h"
-#include "common/types/shard_config.h"
-#include "common/types/shard_set.h"
+#include "common/types/cluster/shard_config.h"
 
 namespace ballast::client {
 

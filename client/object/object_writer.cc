@@ -9,8 +9,8 @@
 #include "client/object/space_wait.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/key.h"
 #include "common/types/limits.h"
+#include "common/types/objects/key.h"
 
 namespace ballast::client {
 namespace {

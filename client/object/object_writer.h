@@ -16,7 +16,7 @@
 #include "client/public/operations.h"
 #include "client/public/options.h"
 #include "client/public/source.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 
 namespace ballast::client {
 

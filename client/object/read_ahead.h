@@ -6,7 +6,11 @@
 #include <vector>
 
 #include "client/chunk/chunk_io.h"
+#include "client/chunk/chunk_transport.h"
 #include "client/object/chunk_pages.h"
+#include "client/object/transfer_memory.h"
+#include "client/public/options.h"
+#include "protos/master_service.pb.h"
 
 namespace ballast::client {
 
@@ -33,5 +37,17 @@ class ReadAhead {
   std::atomic<uint64_t> position_{0};
   std::atomic<uint64_t> taken_{0};  // the end of the last window
 };
+
+// How a Get cuts its range into pieces, and how many it reads at once.
+struct ReadShape {
+  uint64_t piece_bytes = 0;  // whole blocks
+  uint64_t in_flight = 1;
+};
+
+// For `range_bytes` of an object and an ordered sink, judged by the chunks that `object` lists. `memory` gets
+// what a wider shape than that of the options needs (ClientOptions::widen_pieces).
+ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& transport,
+                             const v1::GetObjectResponse& object, uint64_t range_bytes,
+                             StreamMemory& memory);
 
 }  // namespace ballast::client

@@ -9,7 +9,7 @@
 #include "client/object/object_lister.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/reserved_keys.h"
+#include "common/types/objects/key.h"
 
 namespace ballast::client {
 namespace {

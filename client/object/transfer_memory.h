@@ -4,7 +4,9 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -63,6 +65,95 @@ class TransferMemory {
   std::atomic<bool> release_spools_{false};
   absl::Mutex mu_;  // held during a release, so that the transfer waits for its end
   const std::function<bool()>* release_ ABSL_GUARDED_BY(mu_) = nullptr;
+};
+
+// A part of the memory that all transfers of this process share (ClientOptions::stream_memory_bytes).
+// It is returned on destruction. Different objects may be used by different threads.
+class StreamMemory {
+ public:
+  StreamMemory() = default;
+  ~StreamMemory() { Return(); }
+  StreamMemory(StreamMemory&& other) noexcept
+      : bytes_(std::exchange(other.bytes_, 0)),
+        extra_bytes_(std::exchange(other.extra_bytes_, 0)) {}
+  StreamMemory(const StreamMemory&) = delete;
+  StreamMemory& operator=(const StreamMemory&) = delete;
+
+  // False, and nothing is taken, if the process would then use more than `limit_bytes`.
+  bool TryTake(uint64_t bytes, uint64_t limit_bytes) {
+    if ((in_use_ += bytes) > limit_bytes) {
+      in_use_ -= bytes;
+      return false;
+    }
+    bytes_ += bytes;
+    return true;
+  }
+
+  // The same for memory that its user can do without. MemoryBudget::pipeline_bytes limits it too.
+  bool TryTakeExtra(uint64_t bytes, uint64_t limit_bytes) {
+    if ((extra_in_use_ += bytes) > ProcessMemoryBudget().pipeline_bytes ||
+        !TryTake(bytes, limit_bytes)) {
+      extra_in_use_ -= bytes;
+      return false;
+    }
+    extra_bytes_ += bytes;
+    return true;
+  }
+
+  void Return() {
+    in_use_ -= std::exchange(bytes_, 0);
+    extra_in_use_ -= std::exchange(extra_bytes_, 0);
+  }
+
+  // By the whole process. The first includes the second.
+  static uint64_t in_use_bytes() { return in_use_; }
+  static uint64_t extra_in_use_bytes() { return extra_in_use_; }
+
+ private:
+  static inline std::atomic<uint64_t> in_use_{0};
+  static inline std::atomic<uint64_t> extra_in_use_{0};
+  uint64_t bytes_ = 0;
+  uint64_t extra_bytes_ = 0;
+};
+
+// Uninitialized bytes that writes can share with chunk servers in this process (ChunkWriteRequest::data).
+//
+// A write that leaves a stalled disk ends before the server releases them. Bytes that outlive this object therefore
+// count as StreamMemory until they are released, so that a stalled disk sends later chunks to files.
+// Concurrency: none, but any thread may release a share.
+class WriteMemory {
+ public:
+  explicit WriteMemory(uint64_t bytes) : bytes_(bytes), block_(std::make_shared<Block>()) {
+    block_->data.reset(new char[bytes]);
+  }
+  ~WriteMemory() {
+    if (!shared()) return;
+    block_->counted.TryTake(bytes_, UINT64_MAX);
+    block_->abandoned_bytes = bytes_;
+    abandoned_ += bytes_;
+  }
+  WriteMemory(const WriteMemory&) = delete;
+  WriteMemory& operator=(const WriteMemory&) = delete;
+
+  char* data() const { return block_->data.get(); }
+  std::shared_ptr<const char> Share(uint64_t offset) const { return {block_, data() + offset}; }
+  bool shared() const { return block_.use_count() > 1; }
+
+  // Of the whole process: the bytes that have outlived their WriteMemory.
+  static uint64_t abandoned_bytes() { return abandoned_; }
+
+ private:
+  struct Block {
+    ~Block() { abandoned_ -= abandoned_bytes; }
+
+    uint64_t abandoned_bytes = 0;
+    StreamMemory counted;
+    std::unique_ptr<char[]> data;
+  };
+
+  static inline std::atomic<uint64_t> abandoned_{0};
+  const uint64_t bytes_;
+  const std::shared_ptr<Block> block_;
 };
 
 }  // namespace ballast::client

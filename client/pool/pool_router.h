@@ -10,7 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "common/env/periodic_job.h"
 #include "common/routing/shared_ring.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 
 namespace ballast::client {
 

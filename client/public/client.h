@@ -18,7 +18,7 @@
 #include "client/public/source.h"
 
 namespace ballast {
-class ShardctlClient;  // common/rpc/shardctl_client.h
+class ShardctlClient;  // common/rpc/peers/shardctl_client.h
 }  // namespace ballast
 
 namespace ballast::client {

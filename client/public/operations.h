@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/public/options.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "protos/master_service.pb.h"
 
 // The arguments and results of Client's operations on objects.

@@ -11,8 +11,8 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
+#include "common/types/chunks/local_chunk.h"
 #include "common/types/limits.h"
-#include "common/types/local_chunk.h"
 
 namespace grpc {
 class Channel;

@@ -1,6 +1,6 @@
 ballast_library(common_base
-  SOURCES check.cc byte_units.cc crc32.cc crc32c.cc ip_network.cc log.cc printable.cc reed_solomon.cc uuid.cc
-  ALONE json_syntax.cc
+  SOURCES
+    byte_units.cc check.cc crc.cc ip_network.cc json_syntax.cc log.cc printable.cc reed_solomon.cc uuid.cc
   DEPS absl::status absl::statusor absl::strings absl::str_format absl::time absl::synchronization
        absl::flat_hash_map absl::btree absl::any_invocable absl::cleanup absl::inlined_vector)
 target_link_libraries(common_base PRIVATE nlohmann_json::nlohmann_json PkgConfig::ISAL spdlog::spdlog)

@@ -1,5 +1,6 @@
 ballast_library(common_cli
-  SOURCES command_line.cc config_file.cc descriptors.cc flag_set.cc inherited_state.cc stop_signal.cc text_file.cc values.cc verb.cc
+  SOURCES
+    command_line.cc config_file.cc descriptors.cc disk_arguments.cc flag_set.cc inherited_state.cc
+    stop_signal.cc text_file.cc verb.cc
   DEPS common_base)
 target_compile_definitions(common_cli PRIVATE BALLAST_VERSION="${PROJECT_VERSION}")
-ballast_library(common_disk_arguments SOURCES disk_arguments.cc DEPS common_cli)

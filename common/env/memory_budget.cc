@@ -5,7 +5,7 @@
 #include <atomic>
 
 #include "common/base/byte_units.h"
-#include "common/env/usable_memory.h"
+#include "common/env/process_memory.h"
 
 namespace ballast {
 namespace {

@@ -23,7 +23,7 @@
 #include "common/metrics/job_metrics.h"
 #include "common/metrics/process_metrics.h"
 #include "common/metrics/source.h"
-#include "common/rpc/process_security.h"
+#include "common/rpc/trust/process_security.h"
 #include "common/security/certificates.h"
 
 namespace ballast::metrics {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "common/base/steady_time.h"
-#include "common/env/job_health.h"
+#include "common/env/periodic_job.h"
 #include "common/metrics/samples.h"
 
 namespace ballast::metrics {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "common/metrics/samples.h"
-#include "common/raft/member_folder.h"
 #include "common/raft/replicated_log.h"
+#include "common/raft/storage/member_folder.h"
 
 namespace ballast::metrics {
 

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/metrics/samples.h"
 
+#include <prometheus/text_serializer.h>
+
+#include <algorithm>
+#include <utility>
+
 #include "common/base/check.h"
+#include "common/env/clock.h"
+#include "common/metrics/source.h"
 
 namespace ballast::metrics {
 
@@ -32,5 +39,46 @@ prometheus::ClientMetric& Samples::Append(prometheus::MetricType type, absl::str
   series.label.insert(series.label.end(), labels.begin(), labels.end());
   return series;
 }
+
+Sampler::Sampler(std::string job_name, std::function<absl::Status(Samples&)> measure)
+    : measure_(std::move(measure)), due_(RealClock().SteadyNow()) {
+  job_.Start({.name = std::move(job_name),
+              .interval = absl::InfiniteDuration(),
+              .first_delay = absl::InfiniteDuration()},
+             [this] { return Run(); });
+}
+
+void Sampler::Refresh(absl::Duration timeout) {
+  const absl::MutexLock lock(&mu_);
+  if (due_.has_value() && !(RealClock().SteadyNow() < *due_)) {
+    due_.reset();
+    job_.Wake();
+  }
+  finished_.WaitFor(mu_, timeout, [this] {
+    mu_.AssertReaderHeld();
+    return due_.has_value();
+  });
+}
+
+void Sampler::AddTo(Samples& samples) {
+  const absl::MutexLock lock(&mu_);
+  samples.Merge(latest_.families());
+}
+
+JobResult Sampler::Run() {
+  constexpr int kPauseFactor = 20;
+  const SteadyTime begin = RealClock().SteadyNow();
+  Samples samples;
+  JobResult result(measure_(samples), absl::InfiniteDuration());
+  result.has_own_finding = true;  // an outage or an unreadable record
+  const SteadyTime end = RealClock().SteadyNow();
+  const absl::MutexLock lock(&mu_);
+  latest_ = result.status.ok() ? std::move(samples) : Samples();
+  due_ = end + std::min((end - begin) * kPauseFactor, absl::Seconds(30));
+  finished_.NotifyAll();
+  return result;
+}
+
+std::string RenderText() { return prometheus::TextSerializer().Serialize(CollectAll()); }
 
 }  // namespace ballast::metrics

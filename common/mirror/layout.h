@@ -2,14 +2,18 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 
-// Names on a disk that the mirror knows (docs/internals/formats/mirror.md).
-
 namespace ballast::mirror {
+
+// Names on a disk that the mirror knows (docs/internals/formats/mirror.md).
 
 inline constexpr char kRecordName[] = "mirror";
 // The mirrored directories.
@@ -30,5 +34,24 @@ inline std::string StagedPath(std::string path) {
 
 // Only the length of such a file matters.
 inline bool IsReserve(absl::string_view path) { return absl::EndsWith(path, "/reserve"); }
+
+// Errors that say that this machine's copies of the metadata are damaged or out of date. Their advice
+// is for a store that is alone; a node of a cluster takes another node's copy instead.
+
+inline constexpr char kLossPayload[] = "ballast/metadata-loss";
+
+// The message is `loss` followed by `advice`.
+inline absl::Status MetadataLost(absl::StatusCode code, absl::string_view loss,
+                                 absl::string_view advice) {
+  absl::Status status(code, absl::StrCat(loss, advice));
+  status.SetPayload(kLossPayload, absl::Cord(loss));
+  return status;
+}
+
+// The `loss` of a result of MetadataLost; none for any other status.
+inline std::optional<std::string> LossOf(const absl::Status& status) {
+  const auto loss = status.GetPayload(kLossPayload);
+  return loss.has_value() ? std::optional(std::string(*loss)) : std::nullopt;
+}
 
 }  // namespace ballast::mirror

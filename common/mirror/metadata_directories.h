@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/env/file_system.h"
+#include "common/env/files/file_system.h"
 #include "common/mirror/record.h"
 
 // Finds the directories that hold metadata and no chunks (docs/operations/metadata.md). Only reads.

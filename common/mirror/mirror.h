@@ -13,8 +13,6 @@
 #include "common/mirror/disk_set.h"
 #include "common/mirror/metadata_directories.h"
 #include "common/mirror/mirrored_file_system.h"
-#include "common/mirror/placement.h"
-#include "common/mirror/timed_file_system.h"
 #include "common/store/ordered_store.h"
 
 namespace ballast::mirror {

@@ -4,8 +4,12 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
+#include <string>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
@@ -13,8 +17,8 @@
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
-#include "common/mirror/placement.h"
-#include "common/raft/member_folder.h"
+#include "common/env/files/forwarding_file_system.h"
+#include "common/raft/storage/member_folder.h"
 
 namespace ballast::mirror {
 namespace {
@@ -354,6 +358,196 @@ absl::StatusOr<SpaceInfo> MirroredFileSystem::Space(const std::string& path) {
     least.free_bytes = std::min(least.free_bytes, space.free_bytes);
   }
   return least;
+}
+
+namespace {
+
+class TimedCaller {
+ public:
+  explicit TimedCaller(DiskSet& disks) : disks_(disks) {}
+
+  // Invokes the function with copies of the arguments, because the call may be abandoned.
+  template <typename Function, typename... Arguments>
+  auto Call(size_t disk, const Function& function, const Arguments&... arguments) {
+    using Result = std::invoke_result_t<Function, const Arguments&...>;
+    const auto result = std::make_shared<Result>();
+    if (timeouts_[disk].ok() || !disks_.busy(disk)) {
+      const DiskSet::Job job = [=](size_t) {
+        *result = std::invoke(function, arguments...);
+        return absl::OkStatus();
+      };
+      timeouts_[disk] = disks_.Run({disk}, job).front();
+    }
+    if (timeouts_[disk].ok()) return std::move(*result);
+    disks_.Drop(disk, timeouts_[disk]);
+    return Result(timeouts_[disk]);
+  }
+
+ private:
+  DiskSet& disks_;
+  std::map<size_t, absl::Status> timeouts_;  // by disk
+};
+
+class TimedFile final : public File {
+ public:
+  TimedFile(TimedCaller& caller, size_t disk, std::shared_ptr<File> file)
+      : caller_(caller), disk_(disk), file_(std::move(file)) {}
+
+  absl::Status WriteAt(uint64_t offset, absl::string_view data) override {
+    return caller_.Call(disk_, &File::WriteAt, file_, offset, std::string(data));
+  }
+  absl::StatusOr<size_t> ReadAt(uint64_t offset, size_t bytes, char* out) override {
+    const auto buffer = std::make_shared<std::string>(bytes, '\0');
+    ASSIGN_OR_RETURN(const size_t read, caller_.Call(disk_, [file = file_, buffer, offset] {
+      return file->ReadAt(offset, buffer->size(), buffer->data());
+    }));
+    return buffer->copy(out, read);
+  }
+  absl::Status Sync() override { return caller_.Call(disk_, &File::Sync, file_); }
+  absl::Status Truncate(uint64_t bytes) override {
+    return caller_.Call(disk_, &File::Truncate, file_, bytes);
+  }
+  absl::Status Allocate(uint64_t bytes) override {
+    return caller_.Call(disk_, &File::Allocate, file_, bytes);
+  }
+  absl::StatusOr<uint64_t> Size() override { return caller_.Call(disk_, &File::Size, file_); }
+  void StartWriteback(uint64_t, uint64_t) override {}
+  void DropCached() override {
+    const auto drop = [file = file_] {
+      file->DropCached();
+      return absl::OkStatus();
+    };
+    caller_.Call(disk_, drop).IgnoreError();
+  }
+
+ private:
+  TimedCaller& caller_;
+  const size_t disk_;
+  const std::shared_ptr<File> file_;
+};
+
+class TimedFileSystem final : public ForwardingFileSystem<TimedFileSystem> {
+ public:
+  explicit TimedFileSystem(DiskSet& disks) : disks_(disks), caller_(disks) {}
+
+  absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
+    ASSIGN_OR_RETURN(std::unique_ptr<File> file, Call(&FileSystem::Open, path, mode));
+    return std::make_unique<TimedFile>(caller_, DiskOf(path), std::move(file));
+  }
+
+ private:
+  friend ForwardingFileSystem;
+
+  template <typename Result, typename... Parameters, typename... Arguments>
+  Result Call(Result (FileSystem::*method)(Parameters...), const std::string& path,
+              const Arguments&... arguments) {
+    return caller_.Call(DiskOf(path), method, &disks_.fs(), path, arguments...);
+  }
+
+  // The innermost, since one disk may be mounted below another.
+  size_t DiskOf(std::string path) const {
+    for (;; path = ParentPath(path)) {
+      for (size_t disk = 0; disk < disks_.size(); ++disk) {
+        if (disks_.path(disk) == path) return disk;
+      }
+      CHECK(path != ParentPath(path));
+    }
+  }
+
+  DiskSet& disks_;
+  TimedCaller caller_;
+};
+
+}  // namespace
+
+std::unique_ptr<FileSystem> MakeTimedFileSystem(DiskSet& disks) {
+  return std::make_unique<TimedFileSystem>(disks);
+}
+
+namespace {
+
+// Above the point where a log refuses to grow, and below what chunk servers leave free.
+uint64_t LowWater(const SpaceInfo& space, uint64_t copy_bytes) {
+  return std::max(std::min(MiB(16), space.capacity_bytes / 64), copy_bytes / 16);
+}
+
+bool CanTakeCopy(const Candidate& disk, uint64_t copy_bytes) {
+  return disk.usable && disk.intent == Intent::kUse &&
+         disk.space.free_bytes >= SpaceForCopy(disk.space, copy_bytes);
+}
+
+// A disk with this intent is needed while better ones have fewer copies.
+uint32_t CopiesWanted(Intent intent, uint32_t replicas) {
+  if (intent == Intent::kVacate) return 1;
+  return std::max(replicas, intent == Intent::kUse ? 2U : 1U);
+}
+
+std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t replicas,
+                                uint64_t copy_bytes, size_t dedicated_count) {
+  std::vector<size_t> left;
+  for (size_t i = 0; i < disks.size(); ++i) {
+    if (disks[i].member || CanTakeCopy(disks[i], copy_bytes)) left.push_back(i);
+  }
+  const auto full = [&](size_t i) {
+    return disks[i].space.free_bytes < LowWater(disks[i].space, copy_bytes);
+  };
+  std::vector<size_t> chosen;
+  const auto rank = [&](size_t i) {
+    const bool shares_device = absl::c_any_of(
+        chosen, [&](size_t other) { return disks[other].space.device == disks[i].space.device; });
+    return std::tuple(disks[i].intent, full(i), !disks[i].dedicated, shares_device,
+                      !disks[i].member, i);
+  };
+  while (!left.empty()) {
+    const auto best =
+        absl::c_min_element(left, [&](size_t a, size_t b) { return rank(a) < rank(b); });
+    if (chosen.size() >= CopiesWanted(disks[*best].intent, replicas)) break;
+    chosen.push_back(*best);
+    left.erase(best);
+    if (chosen.size() == dedicated_count &&
+        absl::c_all_of(chosen, [&](size_t i) { return disks[i].dedicated; })) {
+      break;
+    }
+  }
+  const auto tight = [&](size_t i) { return full(i) || !HasAmpleSpace(disks[i].space); };
+  if (chosen.size() >= std::max(replicas, 2U) && absl::c_count_if(chosen, tight) == 1) {
+    std::erase_if(chosen, full);
+  }
+  return chosen;
+}
+
+}  // namespace
+
+bool HasAmpleSpace(const SpaceInfo& space) { return space.free_bytes >= 8 * LowWater(space, 0); }
+
+uint64_t SpaceForCopy(const SpaceInfo& space, uint64_t copy_bytes) {
+  return copy_bytes + 2 * LowWater(space, copy_bytes);
+}
+
+bool IsReplaced(const std::vector<Candidate>& disks, size_t disk, uint32_t replicas,
+                size_t dedicated_count) {
+  size_t copies = 0;
+  size_t dedicated = 0;
+  for (size_t i = 0; i < disks.size(); ++i) {
+    if (i == disk || !disks[i].member) continue;
+    ++copies;
+    if (disks[i].dedicated) ++dedicated;
+  }
+  if (copies == 0) return false;
+  return copies >= CopiesWanted(disks[disk].intent, replicas) ||
+         (dedicated > 0 && dedicated == dedicated_count);
+}
+
+std::optional<Step> PlanStep(const std::vector<Candidate>& disks, uint32_t replicas,
+                             uint64_t copy_bytes, size_t dedicated_count) {
+  const std::vector<size_t> chosen = ChooseDisks(disks, replicas, copy_bytes, dedicated_count);
+  for (const size_t i : chosen) {
+    if (!disks[i].member) return Step{.add = true, .disk = i};
+  }
+  for (size_t i = 0; i < disks.size(); ++i) {
+    if (disks[i].member && !absl::c_linear_search(chosen, i)) return Step{.add = false, .disk = i};
+  }
+  return std::nullopt;
 }
 
 }  // namespace ballast::mirror

@@ -6,7 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/raft/wire_bytes.h"
+#include "common/raft/storage/wire_bytes.h"
 #include "common/types/error.h"
 
 namespace ballast {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/raft/wire_bytes.h"
+#include "common/raft/storage/wire_bytes.h"
 
 namespace ballast {
 namespace {

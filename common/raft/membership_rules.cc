@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
-#include "common/types/shard_config.h"
 
 namespace ballast {
 namespace {

@@ -3,10 +3,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "common/raft/member_log.h"
+#include "common/raft/log/member_log.h"
+#include "common/raft/log/raft_log.h"
 #include "common/raft/membership_rules.h"
-#include "common/raft/raft_log.h"
-#include "common/rpc/health_check.h"
+#include "common/rpc/peers/health_check.h"
 #include "common/types/error.h"
 
 namespace ballast {

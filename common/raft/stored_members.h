@@ -8,9 +8,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/env/file_system.h"
-#include "common/raft/member_folder.h"
+#include "common/env/files/file_system.h"
 #include "common/raft/state_machine.h"
+#include "common/raft/storage/member_folder.h"
 #include "protos/membership_service.pb.h"
 
 // The members of a group, in the directory of a shard controller or master that is not running.

@@ -4,13 +4,13 @@
 #include <grpcpp/create_channel.h>
 
 #include "absl/strings/str_cat.h"
-#include "common/rpc/address_lookups.h"
 #include "common/rpc/deadline.h"
-#include "common/rpc/dialing.h"
 #include "common/rpc/grpc_log.h"
 #include "common/rpc/grpc_process.h"
-#include "common/rpc/grpc_server.h"
-#include "common/rpc/keepalive.h"
+#include "common/rpc/peers/address_lookups.h"
+#include "common/rpc/peers/dialing.h"
+#include "common/rpc/rpc_limits.h"
+#include "common/rpc/server/grpc_server.h"
 #include "common/types/feature_level.h"
 #include "common/types/limits.h"
 

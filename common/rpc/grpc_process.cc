@@ -11,7 +11,7 @@
 
 #include "absl/time/time.h"
 #include "common/env/semaphore.h"
-#include "common/security/wrong_clock.h"
+#include "common/security/certificates.h"
 
 void grpc_kick_poller() __attribute__((weak));  // src/core/lib/iomgr/timer.h
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <grpcpp/support/channel_arguments.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -8,9 +10,9 @@
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
 
-// What one RPC port accepts (docs/reference/grpc.md). Message sizes are in common/types/limits.h.
-
 namespace ballast {
+
+// What one RPC port accepts (docs/reference/grpc.md). Message sizes are in common/types/limits.h.
 
 // Each connection takes two file descriptors, so a low RLIMIT_NOFILE lowers both limits.
 inline constexpr size_t kConnectionsMax = 16384;
@@ -31,5 +33,22 @@ inline constexpr int kStreamsPerConnectionMax = 8192;
 inline constexpr int kCallsInFlightMax = 16384;
 // Of each method that needs no certificate.
 inline constexpr int kAnonymousCallsInFlightMax = 256;
+
+// While a call is open, pings a peer that was silent for `after_ms`, and disconnects if it does not respond
+// within `timeout_ms`.
+inline void SetKeepalive(grpc::ChannelArguments& arguments, int after_ms, int timeout_ms) {
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, after_ms);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, timeout_ms);
+  // Newer versions of gRPC apply this one instead, whose default is a minute.
+  arguments.SetInt("grpc.http2.ping_timeout_ms", timeout_ms);
+  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+}
+
+// The part of a process's receive buffers for its ports for chunks, or for its other ports.
+// Chunks get less, because they normally use the bulk transport.
+constexpr uint64_t ReceiveQuotaBytes(uint64_t share_bytes, bool for_chunks, bool has_both_kinds) {
+  if (!has_both_kinds) return share_bytes;
+  return for_chunks ? share_bytes / 4 : share_bytes - share_bytes / 4;
+}
 
 }  // namespace ballast

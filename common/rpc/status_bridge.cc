@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "common/base/printable.h"
-#include "common/rpc/process_security.h"
+#include "common/rpc/trust/process_security.h"
 #include "common/types/error.h"
 #include "protos/errors.pb.h"
 

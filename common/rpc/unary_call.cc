@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "common/rpc/peer_watch.h"
+#include "common/rpc/peers/peer_watch.h"
 #include "common/rpc/status_bridge.h"
 
 namespace ballast {

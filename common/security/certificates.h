@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "common/types/role.h"
+#include "common/types/cluster/role.h"
+
+namespace ballast::security {
 
 // The cluster's certificate authority: P-256 keys and X.509 certificates, all as PEM texts.
 // Malformed input is INVALID_ARGUMENT. Thread-safe.
-
-namespace ballast::security {
 
 // The only DNS name in a node's certificate. Clients verify it instead of the host that they dial,
 // so certificates do not depend on addresses. Other roles cannot act as servers.
@@ -79,5 +81,23 @@ absl::Status CheckCurrent(const std::string& certificate, absl::Time now);
 absl::StatusOr<std::string> FingerprintOf(const std::string& certificate);
 // OK if one of the authorities signed the certificate and the key belongs to it, whatever the time.
 absl::Status CheckCredentials(const Credentials& credentials);
+
+// Keeps certificates usable that were issued while the clock was wrong.
+
+// No correct clock shows less: 2026-12-01, before this release. Raise it with each release.
+inline constexpr absl::Time kEarliestTime = absl::FromUnixSeconds(1'796'083'200);
+
+// When a lifetime that begins at `now` is counted from.
+inline absl::Time LifetimeStart(absl::Time now) { return std::max(now, kEarliestTime); }
+
+// From now on, TLS in this process checks only one date of a chain from a cluster's authority: the
+// expiry of the peer's certificate. Other authorities are not affected. gRPC has no option for this.
+// Idempotent, thread-safe.
+void AcceptCertificatesFromWrongClocks();
+
+// For servers: from now on, that date is not checked either for a node whose principal is not in
+// `revoked`. Nodes whose certificates have all expired can then elect a leader, which renews them.
+// Thread-safe; replaces the previous set.
+void AcceptExpiredNodesExcept(std::set<std::string> revoked);
 
 }  // namespace ballast::security

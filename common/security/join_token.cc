@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/security/crypto.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
-#include "common/types/shard_config.h"
 
 namespace ballast::security {
 namespace {

@@ -6,7 +6,7 @@
 #include "common/base/status_macros.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
-#include "common/types/authority_key.h"
+#include "common/types/cluster/role.h"
 
 namespace ballast::security {
 namespace {

@@ -18,7 +18,6 @@
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
 #include "common/security/key_files.h"
-#include "common/security/wrapping_key.h"
 #include "common/types/error.h"
 
 namespace ballast::security {

@@ -13,7 +13,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
-#include "common/env/file_system.h"
+#include "common/env/files/file_system.h"
 #include "common/security/certificates.h"
 
 // What a process keeps on disk to authenticate itself and to find its cluster

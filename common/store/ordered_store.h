@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 
 namespace ballast::store {
 

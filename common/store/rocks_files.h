@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <rocksdb/cache.h>
 #include <rocksdb/file_system.h>
+#include <rocksdb/options.h>
 
 #include <atomic>
 #include <cstdint>
@@ -14,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "common/env/clock.h"
+#include "common/store/ordered_store.h"
 #include "common/store/table_directory.h"
 
 namespace ballast::store {
@@ -93,5 +96,27 @@ class RocksFiles final : public rocksdb::FileSystemWrapper {
 
 // RESOURCE_EXHAUSTED for a full disk, UNAVAILABLE for what may pass, and otherwise DATA_LOSS.
 absl::Status FromRocks(const rocksdb::Status& status);
+
+// The database never flushes by itself and never delays a write: its owner decides both.
+rocksdb::Options RocksOptions(std::shared_ptr<rocksdb::Cache> cache);
+
+// Speeds up write buffers of about `buffer_bytes`. `run_of` may be null.
+void TuneWriteBuffers(uint64_t buffer_bytes, RunOfKey run_of, rocksdb::Options& options);
+
+// Reads the data blocks of a RocksDB table in sequence. RocksDB's own reader stops at the first
+// damaged block, and reads nothing if the index or the footer is damaged.
+
+struct LiveTable {
+  std::shared_ptr<Table> table;
+  std::string first_key;
+  std::string last_key;
+};
+
+// Whether the table matches its checksum, if necessary after a repair from another copy.
+absl::StatusOr<bool> IsIntactOrRepaired(const Table& table);
+
+// Repeats the writes of the intact blocks in `target`, and adds the rest to `gaps`.
+absl::Status CopyIntactBlocks(const LiveTable& source, OrderedStore& target,
+                              std::vector<Gap>& gaps);
 
 }  // namespace ballast::store

@@ -23,8 +23,6 @@
 #include "common/env/steady_condition.h"
 #include "common/store/empty_ranges.h"
 #include "common/store/rocks_files.h"
-#include "common/store/rocks_options.h"
-#include "common/store/table_salvage.h"
 
 namespace ballast::store {
 namespace {

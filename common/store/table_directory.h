@@ -11,8 +11,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/match.h"
 #include "absl/synchronization/mutex.h"
-#include "common/env/disk_reserve.h"
-#include "common/env/file_system.h"
+#include "common/env/files/disk_reserve.h"
+#include "common/env/files/file_system.h"
 #include "common/store/ordered_store.h"
 
 namespace ballast::store {

@@ -7,7 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/key.h"
+#include "common/types/objects/key.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format.h"
 

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 
 namespace ballast {
 

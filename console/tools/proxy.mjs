@@ -13,7 +13,7 @@ const files = new Map([
   ["/favicon.svg", ["favicon.svg", "image/svg+xml"]],
 ]);
 
-// The same policy as in gateway/console/.
+// The same policy as in admin/console/.
 function contentSecurityPolicy(nonce) {
   return (
     `default-src 'none'; script-src 'self'; style-src 'self' 'nonce-${nonce}'; img-src 'self' data: blob:; ` +

@@ -3,8 +3,8 @@
 
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/file_system.h"
-#include "common/rpc/bulk_channel.h"
+#include "common/env/files/file_system.h"
+#include "common/rpc/bulk/bulk_channel.h"
 #include "services/chunkserver/options.h"
 #include "services/chunkserver/server.h"
 #include "services/server_main.h"

@@ -5,10 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
-#include "common/cli/memory_flag.h"
-#include "common/cli/metrics_flag.h"
+#include "common/cli/server_flags.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
-#include "common/types/shard_config.h"
 #include "services/chunkserver/core/container_format.h"
 
 namespace ballast::chunkserver {

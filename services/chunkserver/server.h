@@ -7,8 +7,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/env/file_system.h"
-#include "common/types/local_chunk.h"
+#include "common/env/files/file_system.h"
+#include "common/types/chunks/local_chunk.h"
 #include "services/chunkserver/options.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/server_identity.h"

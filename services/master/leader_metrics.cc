@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "services/master/leader/leader.h"
-#include "services/master/metadata/event_calls.h"
+#include "services/master/metadata/events/event_calls.h"
 
 namespace ballast::master {
 namespace {

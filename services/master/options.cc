@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/options.h"
 
-#include "common/cli/clock_flag.h"
 #include "common/cli/command_line.h"
-#include "common/cli/memory_flag.h"
-#include "common/cli/metrics_flag.h"
+#include "common/cli/server_flags.h"
 #include "common/types/error.h"
 
 namespace ballast::master {

@@ -9,8 +9,8 @@
 #include "common/base/byte_units.h"
 #include "common/raft/election.h"
 #include "common/store/table_directory.h"
+#include "common/types/cluster/nodes.h"
 #include "common/types/limits.h"
-#include "common/types/node_storage.h"
 
 namespace ballast::master {
 

@@ -7,8 +7,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/env/file_system.h"
-#include "common/raft/member_folder.h"
+#include "common/env/files/file_system.h"
+#include "common/raft/storage/member_folder.h"
 #include "protos/membership_service.pb.h"
 #include "services/master/options.h"
 

@@ -9,9 +9,8 @@
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
 #include "common/security/rotation_steps.h"
-#include "common/security/wrong_clock.h"
+#include "common/types/cluster/role.h"
 #include "common/types/error.h"
-#include "common/types/role.h"
 
 namespace ballast::shardctl {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/env/file_system.h"
+#include "common/env/files/file_system.h"
 #include "services/shardctl/options.h"
 
 // `shardctl format` for the first controller of a cluster that is secured from its beginning.

@@ -2,8 +2,7 @@
 #include "services/shardctl/options.h"
 
 #include "common/cli/command_line.h"
-#include "common/cli/memory_flag.h"
-#include "common/cli/metrics_flag.h"
+#include "common/cli/server_flags.h"
 
 namespace ballast::shardctl {
 

@@ -13,10 +13,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/env/clock.h"
-#include "common/env/tcp_socket.h"
-#include "common/rpc/address_lookups.h"
+#include "common/env/sockets/tcp_socket.h"
+#include "common/rpc/peers/address_lookups.h"
+#include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
-#include "common/types/node_addresses.h"
 
 namespace ballast::shardctl {
 namespace {

@@ -17,17 +17,17 @@ function(ballast_fuzz name)
   endif()
 endfunction()
 
-ballast_fuzz(admin_json DEPS admin_messages)    # admin_json_fuzz.cc
+ballast_fuzz(admin_json DEPS admin_logic)    # admin_json_fuzz.cc
 ballast_fuzz(bundle_trailer DEPS common_types)  # bundle_trailer_fuzz.cc
 ballast_fuzz(compressed_chunk DEPS common_types)  # compressed_chunk_fuzz.cc
-ballast_fuzz(gateway_input DEPS gateway_front)  # gateway_input_fuzz.cc
+ballast_fuzz(gateway_input DEPS gateway_logic)  # gateway_input_fuzz.cc
 ballast_fuzz(master_image DEPS master_metadata)  # master_image_fuzz.cc
-ballast_fuzz(minio_content DEPS minio_disks)    # minio_content_fuzz.cc
-ballast_fuzz(minio_config DEPS s3_event_rules s3_minio_config)  # minio_config_fuzz.cc
-ballast_fuzz(minio_disk DEPS minio_disks)       # minio_disk_fuzz.cc
-ballast_fuzz(s3_policy DEPS s3_policy)          # s3_policy_fuzz.cc
-ballast_fuzz(s3_request DEPS s3_http)           # s3_request_fuzz.cc
-ballast_fuzz(s3_xml DEPS s3_documents)          # s3_xml_fuzz.cc
+ballast_fuzz(minio_content DEPS importer_logic)    # minio_content_fuzz.cc
+ballast_fuzz(minio_config DEPS catalog_logic)  # minio_config_fuzz.cc
+ballast_fuzz(minio_disk DEPS importer_logic)       # minio_disk_fuzz.cc
+ballast_fuzz(s3_policy DEPS catalog_logic)          # s3_policy_fuzz.cc
+ballast_fuzz(s3_request DEPS s3_logic)           # s3_request_fuzz.cc
+ballast_fuzz(s3_xml DEPS catalog_logic)          # s3_xml_fuzz.cc
 if(BALLAST_GRPC)
-  ballast_fuzz(bulk_request DEPS chunkserver_service test_support)  # bulk_request_fuzz.cc
+  ballast_fuzz(bulk_request DEPS chunkserver_server test_support)  # bulk_request_fuzz.cc
 endif()

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
+#include "admin/command_json.h"
+#include "admin/message_json.h"
 #include "common/base/check.h"
-#include "gateway/admin/command_json.h"
-#include "gateway/admin/message_json.h"
 
 namespace ballast::admin {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "common/base/check.h"
-#include "common/rpc/bulk_frame.h"
-#include "services/chunkserver/bulk_request.h"
+#include "common/rpc/bulk/bulk_frame.h"
+#include "services/chunkserver/rpc/bulk_request.h"
 #include "services/chunkserver/store/recovery.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "tests/support/mem_file_system.h"

@@ -8,8 +8,8 @@
 
 #include "absl/strings/match.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
-#include "common/types/bundle.h"
+#include "common/base/crc.h"
+#include "common/types/chunks/bundle.h"
 
 namespace ballast {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "common/base/check.h"
-#include "common/types/compressed_chunk.h"
+#include "common/types/chunks/compressed_chunk.h"
 
 namespace ballast {
 namespace {

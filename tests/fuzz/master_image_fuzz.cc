@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "services/master/metadata/image_records.h"
 #include "services/master/metadata/master_machine.h"
+#include "services/master/metadata/shard/image_records.h"
 
 namespace ballast::master {
 namespace {

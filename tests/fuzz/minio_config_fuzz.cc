@@ -3,10 +3,9 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "catalog/config/minio_config.h"
+#include "catalog/documents/notification_rules.h"
 #include "common/base/check.h"
-#include "gateway/s3/model/minio_config_text.h"
-#include "gateway/s3/model/minio_event_rules.h"
-#include "gateway/s3/model/notification_rules.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   namespace s3 = ballast::s3;

@@ -6,10 +6,9 @@
 
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
-#include "tools/import/minio/dare.h"
-#include "tools/import/minio/data_keys.h"
-#include "tools/import/minio/identity_files.h"
-#include "tools/import/minio/s2.h"
+#include "importer/minio/disks/content.h"
+#include "importer/minio/disks/data_keys.h"
+#include "importer/minio/disks/system_files.h"
 
 namespace ballast::s3::importer::minio {
 namespace {

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
+#include "catalog/policy/evaluator.h"
 #include "common/base/check.h"
-#include "gateway/s3/policy/evaluator.h"
 
 namespace ballast::s3::iam {
 namespace {

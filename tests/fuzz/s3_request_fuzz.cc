@@ -8,12 +8,12 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "catalog/protocol/s3_error.h"
+#include "catalog/protocol/target.h"
 #include "common/base/check.h"
-#include "gateway/s3/auth/authenticator.h"
-#include "gateway/s3/body/form_upload.h"
-#include "gateway/s3/body/payload.h"
-#include "gateway/s3/http/s3_error.h"
-#include "gateway/s3/model/target.h"
+#include "s3/auth/authenticator.h"
+#include "s3/body/form_upload.h"
+#include "s3/body/payload.h"
 #include "tests/unit/gateway/s3/wire_request.h"
 
 namespace ballast::s3 {

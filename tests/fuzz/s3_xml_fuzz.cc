@@ -3,10 +3,10 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "catalog/documents/cors.h"
+#include "catalog/documents/lifecycle_rules.h"
+#include "catalog/protocol/xml.h"
 #include "common/base/check.h"
-#include "gateway/s3/model/cors.h"
-#include "gateway/s3/model/lifecycle_rules.h"
-#include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
 namespace {

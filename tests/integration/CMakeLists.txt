@@ -2,7 +2,7 @@
 ballast_test(shardctl_service_test LABEL integration
   SOURCES shardctl/pool_service_test.cc shardctl/port_probe_test.cc shardctl/shardctl_service_test.cc
           shardctl/trust_poll_test.cc
-  DEPS shardctl_service client test_support)
+  DEPS shardctl_server client test_support)
 ballast_test(shardctl_server_test LABEL integration
   SOURCES shardctl/shardctl_server_test.cc
   DEPS shardctl_server test_support)
@@ -13,7 +13,7 @@ ballast_test(master_service_test LABEL integration
   SOURCES master/large_write_test.cc master/master_service_test.cc master/reserved_access_test.cc
     master/damaged_read_test.cc
   ALONE master/spare_drafts_test.cc
-  DEPS master_service common_store_rocks test_support)
+  DEPS master_server common_store_rocks test_support)
 ballast_test(master_server_test LABEL integration
   SOURCES master/master_server_test.cc master/move_test.cc
   DEPS master_server shardctl_server test_support)

@@ -13,7 +13,7 @@
 #include "absl/synchronization/notification.h"
 #include "common/base/rng.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 #include "common/types/limits.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"
 #include "protos/chunkserver_data_service.grpc.pb.h"

@@ -16,12 +16,12 @@ ballast_test(chunk_sim_test LABEL sim
   DEPS client_logic sim_groups chunkserver_control common_raft_driver raft_shim_for_tests common_retry
        test_support)
 ballast_test(shard_sim_test LABEL sim SOURCES shard_cluster.cc shard_sim_test.cc DEPS sim_groups)
-ballast_test(group_sim_test LABEL sim SOURCES group_sim_test.cc group_world.cc DEPS node_plan shardctl_core test_support)
+ballast_test(group_sim_test LABEL sim SOURCES group_sim_test.cc group_world.cc DEPS ballastd_logic shardctl_core test_support)
 ballast_test(sim_twins_test LABEL unit
   SOURCES sim_process.cc sim_twins_test.cc
   DEPS sim_groups)
 if(BALLAST_GRPC)
   ballast_test(history_sim_test LABEL sim TIMEOUT 3600
     SOURCES history_checks.cc history_copy.cc history_groups.cc history_sim_test.cc history_world.cc
-    DEPS master_metadata replication_core test_support)
+    DEPS master_metadata replication_logic test_support)
 endif()

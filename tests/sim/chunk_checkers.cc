@@ -7,7 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "services/chunkserver/core/chunk_format.h"
+#include "services/chunkserver/core/chunk_index.h"
 
 namespace ballast::testing {
 namespace {

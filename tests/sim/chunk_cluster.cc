@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 
 namespace ballast::testing {
 namespace {

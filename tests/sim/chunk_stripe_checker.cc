@@ -4,9 +4,9 @@
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "services/chunkserver/core/chunk_format.h"
+#include "services/chunkserver/core/chunk_index.h"
 #include "services/master/fleet/cluster_view.h"
-#include "services/master/fleet/protection_policy.h"
+#include "services/master/fleet/write_safety.h"
 #include "tests/sim/chunk_checkers.h"
 #include "tests/sim/reference_code.h"
 

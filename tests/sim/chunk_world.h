@@ -7,7 +7,7 @@
 #include <variant>
 
 #include "absl/status/statusor.h"
-#include "common/types/shard_config.h"
+#include "common/types/cluster/shard_config.h"
 #include "protos/master_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "services/master/metadata/results.h"

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "services/chunkserver/core/chunk_format.h"
+#include "services/chunkserver/core/chunk_index.h"
 #include "tests/sim/chunk_checkers.h"
 
 namespace ballast::testing {

@@ -8,7 +8,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "client/admin/redundancy_rules.h"
+#include "client/health/redundancy_rules.h"
 #include "common/base/log.h"
 #include "gtest/gtest.h"
 #include "tests/sim/chunk_cluster.h"

@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/base/rng.h"
-#include "protos/migration_service.pb.h"
+#include "protos/internal/migration_service.pb.h"
 
 namespace ballast::testing {
 

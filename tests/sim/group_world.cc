@@ -6,11 +6,10 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "client/admin/cluster_nodes.h"
-#include "common/types/master_groups.h"
-#include "common/types/node_addresses.h"
+#include "client/health/cluster_nodes.h"
+#include "common/types/cluster/nodes.h"
 #include "gtest/gtest.h"
-#include "node/cluster/cluster_plan.h"
+#include "programs/ballastd/cluster/cluster_plan.h"
 
 namespace ballast::standalone {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "common/base/rng.h"
-#include "node/cluster/group_plan.h"
+#include "programs/ballastd/cluster/group_plan.h"
 #include "services/shardctl/core/config_table.h"
 #include "services/shardctl/core/group_layout.h"
 

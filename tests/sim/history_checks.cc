@@ -10,9 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/check.h"
-#include "common/types/buckets.h"
-#include "services/master/metadata/as_of_reads.h"
-#include "services/master/metadata/history_calls.h"
+#include "common/types/objects/buckets.h"
+#include "services/master/metadata/history/as_of_reads.h"
 #include "services/master/metadata/requests.h"
 #include "tests/sim/history_world.h"
 

@@ -11,9 +11,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "common/types/buckets.h"
-#include "gateway/replication/core/key_delivery.h"
-#include "services/master/metadata/replication_calls.h"
+#include "common/types/objects/buckets.h"
+#include "replication/core/key_delivery.h"
+#include "services/master/metadata/events/replication_calls.h"
 #include "tests/sim/history_world.h"
 #include "tests/sim/seeds.h"
 

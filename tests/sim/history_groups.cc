@@ -9,7 +9,7 @@
 #include "absl/time/time.h"
 #include "common/base/check.h"
 #include "common/store/table_directory.h"
-#include "services/master/metadata/shard_rebase.h"
+#include "services/master/metadata/shard/shard_rebase.h"
 #include "tests/support/memory_store.h"
 
 namespace ballast::testing {

@@ -10,8 +10,8 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "common/types/buckets.h"
-#include "services/master/metadata/version_commands.h"
+#include "common/types/objects/buckets.h"
+#include "services/master/metadata/objects/version_commands.h"
 #include "tests/sim/seeds.h"
 
 namespace ballast::testing {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
-#include "common/raft/raft_message.h"
+#include "common/base/crc.h"
+#include "common/raft/log/raft_message.h"
 #include "common/types/error.h"
 
 namespace ballast::testing {

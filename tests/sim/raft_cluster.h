@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "common/raft/raft_log.h"
+#include "common/raft/log/raft_log.h"
 #include "tests/sim/lost_disks.h"
 #include "tests/sim/sim_disk.h"
 #include "tests/support/mem_file_system.h"

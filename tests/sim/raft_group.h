@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "common/raft/raft_log.h"
+#include "common/raft/log/raft_log.h"
 #include "tests/sim/lost_disks.h"
 #include "tests/sim/sim_group.h"
 #include "tests/support/mem_file_system.h"

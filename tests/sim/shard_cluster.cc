@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/routing/shard_router.h"
 #include "common/store/table_directory.h"
 #include "common/types/error.h"

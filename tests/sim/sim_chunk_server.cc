@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/types/blocks.h"
+#include "common/types/chunks/blocks.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/recovery.h"
 

@@ -10,11 +10,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "services/chunkserver/control/chunk_copier.h"
 #include "services/chunkserver/control/compactor.h"
+#include "services/chunkserver/control/copies/chunk_copier.h"
+#include "services/chunkserver/control/copies/traffic_control.h"
 #include "services/chunkserver/control/heartbeater.h"
 #include "services/chunkserver/control/post_gate.h"
-#include "services/chunkserver/control/traffic_control.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "tests/sim/chunk_world.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/types/blocks.h"
+#include "common/types/chunks/blocks.h"
 #include "common/types/error.h"
 #include "tests/sim/sim_chunk_server.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "services/chunkserver/control/chunk_source.h"
+#include "services/chunkserver/control/copies/chunk_source.h"
 #include "tests/sim/chunk_world.h"
 
 namespace ballast::testing {

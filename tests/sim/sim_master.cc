@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/types/error.h"
-#include "services/master/leader/object_reads.h"
-#include "services/master/leader/replica_check.h"
-#include "services/master/leader/write_replies.h"
+#include "services/master/leader/objects/batch_call.h"
+#include "services/master/leader/objects/object_reads.h"
+#include "services/master/leader/objects/write_replies.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/requests.h"
 #include "tests/support/memory_store.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "common/base/reed_solomon.h"
 #include "common/base/rng.h"
-#include "common/types/erasure_profile.h"
+#include "common/types/chunks/erasure_profile.h"
 
 // What the fragments of a chunk must be, worked out in the simplest way and without StripeGeometry.
 namespace ballast::testing {

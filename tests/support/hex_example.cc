@@ -3,7 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "common/env/file_system.h"
+#include "common/env/files/file_system.h"
 
 namespace ballast::testing {
 

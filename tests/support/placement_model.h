@@ -13,9 +13,8 @@
 #include "common/base/rng.h"
 #include "services/master/fleet/copyset_placement.h"
 #include "services/master/fleet/fleet.h"
-#include "services/master/maintenance/move_chooser.h"
-#include "services/master/maintenance/rebalance_episode.h"
-#include "services/master/maintenance/repair_planner.h"
+#include "services/master/maintenance/balance/rebalance_episode.h"
+#include "services/master/maintenance/repair/repair_planner.h"
 
 namespace ballast::master {
 

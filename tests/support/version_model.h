@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/rng.h"
-#include "services/master/metadata/shard.h"
+#include "services/master/metadata/shard/shard.h"
 
 namespace ballast::testing {
 

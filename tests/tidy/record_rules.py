@@ -3,7 +3,7 @@
 
 import re
 
-TABLE = "client/records/kinds.cc"
+TABLE = "catalog/records/envelope.cc"
 NAMES = re.compile(r'"\.ballast/([\w./]+)"|kReservedPrefix,\s*"([\w./]+)"|"(s3/[\w./]+)"')
 DIRECTORIES = re.compile(r'\bk\w+Directory(?:\[\])? =\s*"([\w./]+)"|\bRecords\b ?\w*[({][\w.]+,\s*"([\w./]+)"')
 

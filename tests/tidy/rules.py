@@ -15,7 +15,7 @@ LONG_FILES = {  # path: reason
 }
 
 SPDX = "SPDX-License-Identifier: Apache-2.0"
-MAINS = r"(.*/)?main\.cc$|tools/ballast/|bench/|common/cli/command_line\.cc$|tests/"
+MAINS = r"(.*/)?main\.cc$|programs/ballast/|bench/|common/cli/command_line\.cc$|tests/"
 
 # (what, words of which every match contains one, pattern on code without comments and literals, files that may)
 BANNED = [

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 "use strict";
 // The Admin service by gRPC. Messages are converted from and to the JSON form of the HTTP API
-// (gateway/admin/message_json.cc), so that both transports have the same types.
+// (admin/message_json.cc), so that both transports have the same types.
 
 const protobuf = require("protobufjs");
 const { invalidArgument } = require("./errors");

@@ -8,7 +8,6 @@
 #include "absl/time/time.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
-#include "services/chunkserver/control/post_blocking.h"
 #include "services/chunkserver/control/post_gate.h"
 #include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/compaction.h"

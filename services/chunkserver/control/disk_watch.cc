@@ -9,7 +9,6 @@
 #include "common/base/log.h"
 #include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/container_file.h"
-#include "services/chunkserver/store/folder_audit.h"
 #include "services/chunkserver/store/recovery.h"
 
 namespace ballast::chunkserver {

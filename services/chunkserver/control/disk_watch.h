@@ -10,7 +10,6 @@
 #include "absl/time/time.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
-#include "services/chunkserver/control/post_blocking.h"
 #include "services/chunkserver/control/post_gate.h"
 #include "services/chunkserver/core/disk_health.h"
 #include "services/chunkserver/store/chunk_store.h"

@@ -19,9 +19,9 @@
 #include "common/env/clock.h"
 #include "common/env/steady_condition.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/dialing.h"
-#include "common/rpc/patience.h"
-#include "common/rpc/peer_watch.h"
+#include "common/rpc/peers/dialing.h"
+#include "common/rpc/peers/patience.h"
+#include "common/rpc/peers/peer_watch.h"
 #include "common/rpc/status_bridge.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"
 

@@ -2,23 +2,26 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
-#include "common/types/shard_config.h"
+#include "common/rpc/retry_policy.h"
+#include "common/types/cluster/shard_config.h"
 #include "protos/chunkserver_control_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "services/chunkserver/control/command_runner.h"
 #include "services/chunkserver/control/disk_watch.h"
-#include "services/chunkserver/control/group_session.h"
 #include "services/chunkserver/control/master_stream.h"
 #include "services/chunkserver/control/post_gate.h"
 #include "services/chunkserver/store/chunk_store.h"
@@ -26,12 +29,109 @@
 
 namespace ballast::chunkserver {
 
+// The conversation with one group of masters: finds its leader, keeps one stream to it, reports.
+//
+// Guarantees: a new stream begins with each of the group's shards: with an offer if its list was
+// told to the end on an earlier stream, else with the full list, in pages; and goes on with changes
+// and with what the master asks for (ReportBuilder). Who speaks is said in a stream's first message
+// only; a heartbeat without news takes less than 128 bytes. At most kUnansweredMax reports are
+// unanswered, so that a slow master bounds what is sent. A heartbeat goes out every interval
+// whatever else there is to say; a stream on which nothing is answered for `silence_max` is given
+// up for the next master. Concurrency: lives on one executor; every method and callback runs there.
+class GroupSession {
+ public:
+  static constexpr uint64_t kUnansweredMax = 2;
+  static constexpr size_t kShardsPerReportMax = 1024;
+  // Results that wait for a report; what exceeds it is dropped, and ordered again by the master.
+  static constexpr size_t kResultsMax = 4096;
+
+  // What all sessions share.
+  struct World {
+    Executor& executor;
+    Clock& clock;
+    std::shared_ptr<PostGate> gate;  // leads to `executor`
+    ChunkStore& store;
+    MasterStreams& streams;
+    // Everything but sequence, shards and results.
+    std::function<v1::Heartbeat()> make_heartbeat;
+    std::function<absl::Duration()> interval;
+    // `ordered_after`: the master gave them after this moment.
+    std::function<void(uint64_t source, const v1::HeartbeatReply& reply, SteadyTime ordered_after)>
+        on_commands;
+    std::function<void(uint64_t source)> on_stream_ended;
+    std::function<void()> on_unknown_server;  // register again
+    std::function<void(const absl::Status&)> on_fatal;
+  };
+
+  // `source` is the key of this session for commands, never used again.
+  GroupSession(World& world, uint64_t source, GroupMembers members, std::vector<ShardId> shards);
+  ~GroupSession();
+
+  uint64_t source() const { return source_; }
+  const GroupMembers& members() const { return members_; }
+  const std::string& leader_address() const { return route_.current(); }
+  // What the group's deleted objects take on this server, by its last reply.
+  uint64_t deleted_bytes() const { return deleted_bytes_; }
+  // The group owns these now.
+  void SetShards(const std::vector<ShardId>& shards);
+
+  // World::interval() gives another value: the next heartbeat is due by that.
+  void OnIntervalChanged();
+  // The next heartbeat is due now.
+  void BeatNow();
+  // The store has something to report.
+  void OnNews();
+  void AddResult(v1::CommandResult result);
+  // Says good-bye: a last heartbeat, then the end of the stream. Afterwards no timer of it is set,
+  // so that it may outlive the executor.
+  void SayStopping();
+
+ private:
+  void Connect();
+  void CancelTimers();
+  void Tick();
+  void Report(bool is_heartbeat);
+  void OnReply(uint64_t stream_number, const v1::HeartbeatReply& reply);
+  void OnEnd(uint64_t stream_number, const absl::Status& status);
+  void Reconnect(const absl::Status& why);
+
+  const std::shared_ptr<GroupSession*> alive_;  // on the executor: lives as long as this
+  World& world_;
+  const uint64_t source_;
+  const GroupMembers members_;
+  std::set<ShardId> shards_;
+  ChunkStore::ReporterId reporter_;
+  LeaderRoute route_;
+  Backoff backoff_;
+
+  std::unique_ptr<MasterStream> stream_;  // null: waiting to connect
+  uint64_t stream_number_ = 0;            // events of older streams are ignored
+  bool lists_started_ = false;            // on this stream
+  uint64_t sent_ = 0;                     // heartbeats on this stream
+  uint64_t answered_ = 0;
+  uint64_t deleted_bytes_ = 0;
+  SteadyTime last_answer_;
+  std::optional<SteadyTime> leader_lost_;  // when the last stream that was answered ended
+  // When the heartbeats went out that are not answered yet, by sequence; and when the latest that
+  // was answered, or at first when the stream was opened: what comes on the stream now was said
+  // after that, however long it was on its way or this process stood still.
+  std::deque<std::pair<uint64_t, SteadyTime>> unanswered_;
+  SteadyTime answered_sent_;
+  uint64_t sequence_ = 0;  // of the process to this group
+  std::vector<v1::CommandResult> results_;
+  std::optional<Executor::TimerId> tick_timer_;
+  std::optional<Executor::TimerId> news_timer_;
+  SteadyTime next_news_;  // few changes alone are not reported before
+  std::optional<Executor::TimerId> connect_timer_;
+  bool stopping_ = false;
+};
+
 struct HeartbeaterOptions {
   std::string zone;
   std::string address;                         // host:port under which others reach this server
   uint64_t incarnation = 0;                    // random per process
   absl::Duration interval = absl::Seconds(5);  // until the registry says otherwise
-  uint64_t device_id = 0;                      // common/env/device_id.h
+  uint64_t device_id = 0;                      // common/env/files/device_id.h
 };
 
 // Speaks for this server to all masters: one session per group of the current configuration.

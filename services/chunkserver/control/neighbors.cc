@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/base/status_macros.h"
-#include "common/types/blocks.h"
+#include "common/types/chunks/blocks.h"
 #include "common/types/error.h"
 
 namespace ballast::chunkserver {

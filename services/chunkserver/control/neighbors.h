@@ -8,9 +8,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
-#include "services/chunkserver/control/bandwidth_gate.h"
-#include "services/chunkserver/control/chunk_source.h"
-#include "services/chunkserver/control/post_blocking.h"
+#include "services/chunkserver/control/copies/chunk_source.h"
+#include "services/chunkserver/control/copies/traffic_control.h"
 #include "services/chunkserver/control/post_gate.h"
 #include "services/chunkserver/store/chunk_store.h"
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -33,5 +34,8 @@ class PostGate {
   absl::Mutex mu_;
   Executor* executor_ ABSL_GUARDED_BY(mu_);
 };
+
+// Runs a task where it may block: the disk pool, or a simulated one.
+using PostBlocking = std::function<void(Task)>;
 
 }  // namespace ballast::chunkserver

@@ -9,12 +9,12 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
-#include "common/types/bundle.h"
+#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "common/types/shard_config.h"
-#include "common/types/stripe.h"
-#include "services/chunkserver/core/label_format.h"
+#include "services/chunkserver/core/container_format.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -317,6 +317,35 @@ void CommandQueue::FinishBatch() {
   batch_running_ = false;
   --others_.running;
   queue_.remove_if([](const Entry& entry) { return entry.batched; });
+}
+
+void LateDeletes::Want(ChunkHandle handle, FencePair pair, uint64_t command_id) {
+  const Asked asked{.pair = pair, .command_id = command_id};
+  Asked& last = wanted_[handle];
+  if (asked <= last) {
+    return;  // a command that was repeated or overtaken
+  }
+  last = asked;
+  order_.push_back(Order{.handle = handle, .asked = asked});
+  while (order_.size() > chunks_max_) {
+    const Order oldest = order_.front();
+    order_.pop_front();
+    const auto it = wanted_.find(oldest.handle);
+    if (it != wanted_.end() && it->second == oldest.asked) {
+      wanted_.erase(it);
+      Asked& highest = forgotten_[oldest.handle.shard()];
+      highest = std::max(highest, oldest.asked);
+    }
+  }
+}
+
+bool LateDeletes::IsLate(ChunkHandle handle, FencePair pair, uint64_t command_id) const {
+  if (const auto it = wanted_.find(handle);
+      it != wanted_.end() && IsBefore(pair, command_id, it->second)) {
+    return true;
+  }
+  const auto it = forgotten_.find(handle.shard());
+  return it != forgotten_.end() && IsBefore(pair, command_id, it->second);
 }
 
 }  // namespace ballast::chunkserver

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/types/limits.h"
 
 namespace ballast::chunkserver {

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the store makes of a disk that refuses something, and of files that changed behind its back.
+#include "services/chunkserver/store/chunk_store_disk.h"
+
 #include <algorithm>
 #include <atomic>
+#include <cstdint>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/log.h"
@@ -12,9 +15,12 @@
 #include "common/types/error.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_set.h"
-#include "services/chunkserver/store/damaged_list.h"
+#include "services/chunkserver/store/server_identity.h"
 
 namespace ballast::chunkserver {
+
+// What the store makes of a disk that refuses something, and of files that changed behind its back.
+
 namespace {
 
 // So many files that could not be read are remembered between two looks at the disk.
@@ -328,6 +334,35 @@ absl::Status ChunkStore::CheckChunksFolder() {
 ChunkStore::Refusals ChunkStore::TakeRefusals() {
   absl::MutexLock lock(&mu_);
   return std::exchange(refusals_, Refusals());
+}
+
+namespace {
+
+constexpr absl::string_view kTitle = "ballast damaged chunks, format 1\n";
+
+}  // namespace
+
+std::string EncodeDamagedList(const std::vector<ChunkHandle>& chunks) {
+  std::string body(kTitle);
+  for (const ChunkHandle handle : chunks) {
+    absl::StrAppend(&body, handle.ToString(), "\n");
+  }
+  return SealText(body);
+}
+
+absl::StatusOr<std::vector<ChunkHandle>> DecodeDamagedList(absl::string_view content) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> lines,
+                   UnsealText("the list of damaged chunks", kTitle, content));
+  std::vector<ChunkHandle> chunks;
+  for (const std::string& line : lines) {
+    uint64_t value = 0;
+    if (!absl::SimpleHexAtoi(line, &value)) {
+      return absl::DataLossError("the list of damaged chunks is damaged");
+    }
+    chunks.emplace_back(value);
+  }
+  std::sort(chunks.begin(), chunks.end());
+  return chunks;
 }
 
 }  // namespace ballast::chunkserver

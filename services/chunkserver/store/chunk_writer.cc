@@ -9,8 +9,8 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "services/chunkserver/store/change_markers.h"
 #include "services/chunkserver/store/chunk_store.h"
+#include "services/chunkserver/store/stored_index.h"
 
 namespace ballast::chunkserver {
 namespace {

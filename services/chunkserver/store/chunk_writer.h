@@ -9,8 +9,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/base/crc32c.h"
-#include "common/env/file_system.h"
+#include "common/base/crc.h"
+#include "common/env/files/file_system.h"
 #include "common/types/ids.h"
 
 namespace ballast::chunkserver {

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/base/steady_time.h"
-#include "common/env/disk_reserve.h"
+#include "common/env/files/disk_reserve.h"
 #include "services/chunkserver/core/compaction_plan.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/migrations.h"

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/env/file_system.h"
+#include "common/env/files/file_system.h"
 #include "services/chunkserver/core/container_format.h"
 
 // Reading container files. Nothing here changes their content. All functions block.

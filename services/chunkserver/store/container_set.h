@@ -18,13 +18,13 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/types/span.h"
 #include "common/base/rng.h"
-#include "common/env/file_system.h"
+#include "common/env/files/file_system.h"
 #include "services/chunkserver/core/chunk_index.h"
 #include "services/chunkserver/core/compaction_plan.h"
-#include "services/chunkserver/core/index_format.h"
-#include "services/chunkserver/store/change_markers.h"
+#include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_file.h"
+#include "services/chunkserver/store/stored_index.h"
 
 namespace ballast::chunkserver {
 

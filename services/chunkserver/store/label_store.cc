@@ -4,7 +4,7 @@
 #include "absl/strings/str_format.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "services/chunkserver/core/label_format.h"
+#include "services/chunkserver/core/container_format.h"
 
 namespace ballast::chunkserver {
 namespace {

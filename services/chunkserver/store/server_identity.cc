@@ -9,14 +9,16 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "common/base/crc.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
-#include "common/env/closed_marker.h"
+#include "common/env/files/closed_marker.h"
 #include "common/types/error.h"
-#include "services/chunkserver/store/change_markers.h"
 #include "services/chunkserver/store/chunk_store.h"
-#include "services/chunkserver/store/sealed_text.h"
+#include "services/chunkserver/store/stored_index.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -241,6 +243,21 @@ absl::Status ServerIdentity::WriteRecord(const std::string& path, absl::string_v
       reserve_->Spend(needed, [&] { return WriteFileAtomically(fs_, path, content); });
   reserve_->Fill(kept, 0);
   return written;
+}
+
+std::string SealText(absl::string_view body) {
+  return absl::StrCat(body, "crc32c ", absl::StrFormat("%08x", ComputeCrc32c(body).value), "\n");
+}
+
+absl::StatusOr<std::vector<std::string>> UnsealText(absl::string_view path, absl::string_view title,
+                                                    absl::string_view content) {
+  const size_t seal_at = content.rfind("crc32c ");
+  if (!absl::StartsWith(content, title) || seal_at == absl::string_view::npos ||
+      SealText(content.substr(0, seal_at)) != content) {
+    return absl::DataLossError(absl::StrCat(path, " is damaged"));
+  }
+  const absl::string_view body = content.substr(title.size(), seal_at - title.size());
+  return std::vector<std::string>(absl::StrSplit(body, '\n', absl::SkipEmpty()));
 }
 
 }  // namespace ballast::chunkserver

@@ -5,14 +5,15 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
-#include "common/env/disk_reserve.h"
-#include "common/env/file_system.h"
+#include "common/env/files/disk_reserve.h"
+#include "common/env/files/file_system.h"
 #include "services/chunkserver/core/fence_table.h"
 
 namespace ballast::chunkserver {
@@ -96,5 +97,16 @@ class ServerIdentity {
   mutable absl::Mutex epoch_mu_;  // held while boot_epoch_ and its file may differ
   std::atomic<uint64_t> boot_epoch_{0};
 };
+
+// The server's small files are text that a person can read, closed by a line with its checksum
+// (docs/internals/formats/chunk_server_folder.md).
+
+// `body`: a title line and further lines, each with its line feed.
+std::string SealText(absl::string_view body);
+
+// The lines between title and checksum; `path` is for the message. Any input is safe.
+//   DATA_LOSS   it is damaged, or has another title
+absl::StatusOr<std::vector<std::string>> UnsealText(absl::string_view path, absl::string_view title,
+                                                    absl::string_view content);
 
 }  // namespace ballast::chunkserver

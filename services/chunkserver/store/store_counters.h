@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include "common/env/files/file_system.h"
+
 namespace ballast::chunkserver {
 
 // Events since a ChunkStore was created.
@@ -19,5 +21,11 @@ struct StoreCounters {
 
   uint64_t requests() const { return reads + writes; }
 };
+
+// Chunks leave this many inodes for the metadata and for the files that a start or a delete replaces.
+inline constexpr uint64_t kInodesLeftFree = 64;
+inline constexpr char kOutOfInodesText[] = "the file system is out of inodes (see df -i)";
+
+inline bool IsOutOfInodes(const SpaceInfo& space) { return space.free_files < kInodesLeftFree; }
 
 }  // namespace ballast::chunkserver

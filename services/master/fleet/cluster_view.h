@@ -12,9 +12,9 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
+#include "common/types/cluster/server_place.h"
 #include "common/types/ids.h"
 #include "common/types/limits.h"
-#include "common/types/usable_bytes.h"
 
 namespace ballast::master {
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "services/master/metadata/bundle_table.h"
-#include "services/master/metadata/chunk_table.h"
+#include "services/master/metadata/chunks/bundle_table.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 

@@ -12,8 +12,8 @@
 #include "common/types/ids.h"
 #include "services/master/fleet/cluster_view.h"
 #include "services/master/fleet/piece_set.h"
-#include "services/master/metadata/chunk_table.h"
-#include "services/master/metadata/trim_set.h"
+#include "services/master/metadata/chunks/chunk_table.h"
+#include "services/master/metadata/chunks/runs.h"
 
 namespace ballast::master {
 

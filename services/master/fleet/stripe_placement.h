@@ -2,10 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "absl/types/span.h"
 #include "common/base/rng.h"
+#include "services/master/fleet/copysets.h"
 #include "services/master/fleet/placement.h"
+#include "services/master/metadata/chunks/chunk_record.h"
 
 namespace ballast::master {
 
@@ -24,5 +27,15 @@ struct StripesToPlace {
 // stripe covers almost all of them. Pure but for `rng`; O(candidates) for each stripe.
 Chains PlaceStripes(absl::Span<const PlacementCandidate> candidates, const StripesToPlace& request,
                     Rng& rng);
+
+// A different server for each piece of one bundle, members first, within the request's limit for a domain and
+// if possible within a copyset. Empty if there is no such placement.
+//
+// `holders[i]` have a replica of member i. It stays on one of them where that can be arranged, which needs no free
+// space. `sets` may be null. Pure but for `rng`.
+std::vector<ServerIndex> PlaceBundle(const Copysets* sets,
+                                     absl::Span<const PlacementCandidate> candidates,
+                                     absl::Span<const ServerList> holders,
+                                     const StripesToPlace& request, Rng& rng);
 
 }  // namespace ballast::master

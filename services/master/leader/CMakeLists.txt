@@ -1,50 +1,13 @@
 # What a leader does, without gRPC.
 ballast_library(master_leader
   SOURCES
-    batch_call.cc
-    bundle_drainer.cc
-    bundle_former.cc
-    bundle_loop.cc
-    census_queue.cc
-    change_feed.cc
-    clock_loop.cc
-    command_sender.cc
-    conversion_loop.cc
-    policy_tracker.cc
-    parity_adoption.cc
-    stripe_adoption.cc
-    stripe_info.cc
-    stripe_scrub.cc
-    copy_driver.cc
-    deep_check.cc
-    default_replicas_loop.cc
-    expiry_loop.cc
-    explanations.cc
-    chunk_locations.cc
-    chunk_owners.cc
-    fsck.cc
-    headroom_keeper.cc
-    heartbeat_handler.cc
-    history_loop.cc
-    inherited_spares.cc
-    leader.cc
-    maintenance_report.cc
-    member.cc
-    migration_loop.cc
-    move_call.cc
-    object_reads.cc
-    proposer.cc
-    rebalance_loop.cc
-    registry_file.cc
-    repair_loop.cc
-    replica_check.cc
-    shard_receiver.cc
-    shard_sender.cc
-    shorten_grace.cc
-    space_reclaimer.cc
-    spare_drafts.cc
-    target_reservations.cc
-    write_placement.cc
-    write_replies.cc
-  ALONE propose_all.cc
+    leader.cc member.cc migration_loop.cc proposer.cc shard_migration.cc
+    erasure/adoption.cc erasure/bundle_former.cc erasure/bundle_loop.cc erasure/conversion_loop.cc
+    erasure/stripe_scrub.cc
+    history/expiry_loop.cc history/history_loop.cc history/space_reclaimer.cc
+    objects/batch_call.cc objects/change_feed.cc objects/chunk_locations.cc objects/object_reads.cc
+    objects/spare_drafts.cc objects/target_reservations.cc objects/write_placement.cc objects/write_replies.cc
+    repair/census_queue.cc repair/chunk_owners.cc repair/copy_driver.cc repair/default_replicas_loop.cc
+    repair/fsck.cc repair/heartbeat_handler.cc repair/maintenance_report.cc repair/rebalance_loop.cc
+    repair/repair_loop.cc
   DEPS master_migrations common_env)

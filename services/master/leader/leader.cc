@@ -14,11 +14,11 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "services/master/fleet/read_order.h"
-#include "services/master/leader/propose_all.h"
-#include "services/master/leader/stripe_info.h"
-#include "services/master/metadata/event_calls.h"
-#include "services/master/metadata/heat.h"
+#include "services/master/fleet/placement.h"
+#include "services/master/leader/erasure/stripe_scrub.h"
+#include "services/master/leader/proposer.h"
+#include "services/master/metadata/chunks/heat.h"
+#include "services/master/metadata/events/event_calls.h"
 
 namespace ballast::master {
 namespace {

@@ -7,15 +7,17 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "common/base/byte_units.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
-#include "common/env/later.h"
-#include "common/types/shard_config.h"
+#include "common/env/files/file_system.h"
+#include "common/types/cluster/shard_config.h"
 #include "protos/shardctl_service.pb.h"
-#include "services/master/fleet/server_directory.h"
+#include "services/master/fleet/fleet.h"
 #include "services/master/leader/leader.h"
-#include "services/master/leader/placement_view.h"
+#include "services/master/leader/objects/placement_view.h"
 #include "services/master/leader/proposer.h"
 
 namespace ballast::master {
@@ -114,5 +116,17 @@ class Member final : public PlacementView {
   Lifetime life_;
   std::unique_ptr<Leader> leader_;
 };
+
+// The registry of chunk servers and the cluster's settings, as shardctl last told them, in a file of
+// the master's folder: a master that starts while shardctl is away goes on with them
+// (docs/internals/formats/master_folder.md). Blocking.
+
+// Replaces the file; durable on return, and never torn.
+absl::Status WriteRegistryFile(FileSystem& fs, const std::string& path,
+                               const v1::Registry& registry);
+
+//   NOT_FOUND   there is none
+//   DATA_LOSS   it is damaged
+absl::StatusOr<v1::Registry> ReadRegistryFile(FileSystem& fs, const std::string& path);
 
 }  // namespace ballast::master

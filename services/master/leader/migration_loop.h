@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "common/env/later.h"
+#include "common/env/executor.h"
 #include "common/types/migrations.h"
 #include "services/master/leader/proposer.h"
 #include "services/master/metadata/master_machine.h"

@@ -3,17 +3,18 @@
 
 #include <algorithm>
 #include <limits>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "common/base/check.h"
 #include "common/raft/level_rules.h"
-#include "common/types/encryption_names.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "services/master/metadata/event_calls.h"
-#include "services/master/metadata/growth.h"
-#include "services/master/metadata/version_commands.h"
+#include "common/types/objects/encryption_names.h"
+#include "services/master/metadata/events/event_calls.h"
+#include "services/master/metadata/objects/version_commands.h"
+#include "services/master/metadata/results.h"
 
 namespace ballast::master {
 namespace {
@@ -203,6 +204,34 @@ void Proposer::Send(mlog::Entry entry, std::vector<Done> callbacks) {
       callbacks[i](std::move(*results.mutable_results(static_cast<int>(i))));
     }
   });
+}
+
+namespace {
+
+struct Gathering {
+  ProposedResults results;
+  size_t missing = 0;
+  absl::AnyInvocable<void(ProposedResults)> done;
+};
+
+}  // namespace
+
+void ProposeAll(Proposer& proposer, std::vector<mlog::Command> commands,
+                absl::AnyInvocable<void(ProposedResults)> done) {
+  if (commands.empty()) {
+    done({});
+    return;
+  }
+  auto gathering = std::make_shared<Gathering>();
+  gathering->results.resize(commands.size(), absl::UnknownError("no response yet"));
+  gathering->missing = commands.size();
+  gathering->done = std::move(done);
+  for (size_t i = 0; i < commands.size(); ++i) {
+    proposer.Propose(std::move(commands[i]), [gathering, i](absl::StatusOr<mlog::Result> result) {
+      gathering->results[i] = std::move(result);
+      if (--gathering->missing == 0) gathering->done(std::move(gathering->results));
+    });
+  }
 }
 
 }  // namespace ballast::master

@@ -4,7 +4,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "common/types/ids.h"
-#include "protos/migration_service.pb.h"
+#include "protos/internal/migration_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 
 namespace ballast::master {

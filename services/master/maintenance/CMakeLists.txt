@@ -1,37 +1,11 @@
 # Pure: what is to be copied, moved, trimmed and deleted, decided from what the fleet reports.
 ballast_library(master_maintenance
   SOURCES
-    balance_goal.cc
-    bundle_drain_queue.cc
-    bundle_finder.cc
-    bundle_grouping.cc
-    bundle_pace.cc
-    bundle_planner.cc
-    chunk_strength.cc
-    chunk_tally.cc
-    command_ledger.cc
-    conversion.cc
-    conversion_planner.cc
-    copy_census.cc
-    copy_lanes.cc
-    copy_loads.cc
-    copy_scheduler.cc
-    copy_task.cc
-    copyset_planner.cc
-    default_replicas_planner.cc
-    evacuation.cc
-    failing_chunks.cc
-    garbage_planner.cc
-    loss_breaker.cc
-    move_chooser.cc
-    rebalance_episode.cc
-    reclaimable_space.cc
-    removal_check.cc
-    repair_planner.cc
-    repair_queue.cc
-    stray_bundles.cc
-    stripe_search.cc
-    trim_planner.cc
-    utilisation.cc
-  ALONE location_planner.cc
+    command_ledger.cc location_planner.cc reclaimable_space.cc
+    balance/balance_goal.cc balance/copyset_planner.cc balance/evacuation.cc balance/rebalance_episode.cc
+    balance/removal_check.cc
+    erasure/bundle_finder.cc erasure/bundle_planner.cc erasure/conversion.cc erasure/stripe_search.cc
+    repair/copy_census.cc repair/copy_loads.cc repair/copy_scheduler.cc repair/copy_task.cc
+    repair/default_replicas_planner.cc repair/failing_chunks.cc repair/repair_planner.cc repair/repair_queue.cc
+    repair/trim_planner.cc
   DEPS master_fleet)

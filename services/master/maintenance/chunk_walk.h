@@ -8,7 +8,7 @@
 #include "absl/functional/function_ref.h"
 #include "common/types/ids.h"
 #include "services/master/fleet/replica_status.h"
-#include "services/master/metadata/chunk_catalog.h"
+#include "services/master/metadata/chunks/chunk_catalog.h"
 
 namespace ballast::master {
 

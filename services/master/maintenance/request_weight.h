@@ -7,8 +7,8 @@
 
 #include "absl/strings/string_view.h"
 #include "common/base/byte_units.h"
-#include "common/types/reserved_keys.h"
-#include "protos/master_log.pb.h"
+#include "common/types/objects/key.h"
+#include "protos/internal/master_log.pb.h"
 #include "protos/master_service.pb.h"
 #include "services/master/metadata/results.h"
 

@@ -1,77 +1,19 @@
 # Pure: the replicated state of a master group and what commands do to it.
 ballast_library(master_metadata
   SOURCES
-    as_of_reads.cc
-    auxiliary_table.cc
-    bucket_rules.cc
-    bundle_codec.cc
-    bundle_table.cc
-    chunk_import.cc
-    chunk_record.cc
-    chunk_table.cc
-    clock_periods.cc
-    commands.cc
-    database_salvage.cc
-    lost_entries.cc
-    shard_reconcile.cc
-    deleted_entries.cc
-    doomed_list.cc
-    kept_windows.cc
-    draft_table.cc
-    encryption_rules.cc
-    event_backlog.cc
-    event_calls.cc
-    group_image.cc
-    heat.cc
-    history_calls.cc
-    history_import.cc
-    image_records.cc
-    log_schema.cc
-    machine_catalog.cc
-    master_machine.cc
-    master_machine_database.cc
-    master_machine_image.cc
-    master_machine_reads.cc
-    master_machine_rules.cc
-    object_codec.cc
-    object_database.cc
-    object_list.cc
-    object_record.cc
-    object_table.cc
-    packed_map.cc
-    pending_keys.cc
-    record_pages.cc
-    replication_calls.cc
-    requests.cc
-    rule_table.cc
-    restore_sessions.cc
+    commands.cc group_image.cc machine_catalog.cc master_machine.cc master_machine_database.cc requests.cc
     results.cc
-    session_table.cc
-    shard.cc
-    shard_bundles.cc
-    shard_events.cc
-    shard_export.cc
-    shard_image.cc
-    shard_moves.cc
-    shard_pieces.cc
-    shard_rebase.cc
-    shard_receipts.cc
-    shard_replication.cc
-    shard_snapshots.cc
-    shard_stripes.cc
-    shard_undo.cc
-    shard_updates.cc
-    shard_uploads.cc
-    shard_versions.cc
-    shard_writes.cc
-    stored_events.cc
-    stored_listing.cc
-    stripe_table.cc
-    table_counts.cc
-    version_commands.cc
-    version_lock.cc
-    version_reads.cc
-    version_table.cc
-    kept_ids.cc
-    write_fence.cc
+    chunks/bundle_table.cc chunks/chunk_record.cc chunks/chunk_table.cc chunks/doomed_list.cc chunks/heat.cc
+    chunks/packed_map.cc chunks/stripe_table.cc
+    database/auxiliary_table.cc database/database_salvage.cc database/object_database.cc
+    database/stored_listing.cc
+    events/event_calls.cc events/pending_keys.cc events/replication_calls.cc events/stored_events.cc
+    history/as_of_reads.cc history/clock_periods.cc history/deleted_entries.cc history/kept_windows.cc
+    objects/draft_table.cc objects/encryption_rules.cc objects/lost_entries.cc objects/object_list.cc
+    objects/object_record.cc objects/object_table.cc objects/rule_table.cc objects/version_commands.cc
+    objects/version_reads.cc objects/version_table.cc
+    shard/image_records.cc shard/restore_sessions.cc shard/session_table.cc shard/shard.cc
+    shard/shard_erasure.cc shard/shard_events.cc shard/shard_history.cc shard/shard_image.cc
+    shard/shard_import.cc shard/shard_moves.cc shard/shard_pieces.cc shard/shard_rebase.cc
+    shard/shard_reconcile.cc shard/shard_replication.cc shard/shard_versions.cc shard/shard_writes.cc
   DEPS master_event_queues common_types common_routing common_raft_interface ballast_protos)

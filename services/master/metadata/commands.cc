@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
-#include "common/types/erasure_profile.h"
+#include "common/types/chunks/erasure_profile.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "services/master/metadata/version_commands.h"
+#include "services/master/metadata/objects/version_commands.h"
 
 namespace ballast::master {
 namespace {

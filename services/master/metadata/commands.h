@@ -5,10 +5,10 @@
 
 #include "absl/status/statusor.h"
 #include "google/protobuf/repeated_ptr_field.h"
-#include "protos/master_log.pb.h"
+#include "protos/internal/master_log.pb.h"
 #include "protos/master_service.pb.h"
 #include "protos/shardctl_service.pb.h"
-#include "services/master/metadata/object_table.h"
+#include "services/master/metadata/objects/object_table.h"
 #include "services/master/metadata/results.h"
 
 // From requests of clients to durable commands. A command holds the request's identity with a

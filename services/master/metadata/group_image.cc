@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/base/status_macros.h"
-#include "services/master/metadata/image_records.h"
+#include "services/master/metadata/shard/image_records.h"
 
 namespace ballast::master {
 namespace {

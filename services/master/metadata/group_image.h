@@ -6,8 +6,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/raft/state_machine.h"
-#include "protos/master_log.pb.h"
-#include "services/master/metadata/rule_table.h"
+#include "protos/internal/master_log.pb.h"
+#include "services/master/metadata/objects/rule_table.h"
 
 // The records of the image "group" (docs/internals/formats/shared_rules.md).
 

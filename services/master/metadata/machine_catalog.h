@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "services/master/metadata/chunk_catalog.h"
+#include "services/master/metadata/chunks/chunk_catalog.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {

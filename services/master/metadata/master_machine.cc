@@ -2,19 +2,27 @@
 #include "services/master/metadata/master_machine.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/strip.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
+#include "common/types/cluster/shard_image_name.h"
+#include "common/types/error.h"
 #include "common/types/limits.h"
-#include "services/master/metadata/log_schema.h"
-
-// Applying entries. Images: master_machine_image.cc; reads: master_machine_reads.cc.
+#include "services/master/metadata/group_image.h"
+#include "services/master/metadata/history/kept_windows.h"
+#include "services/master/metadata/master_machine_database.h"
+#include "services/master/metadata/objects/version_commands.h"
 
 namespace ballast::master {
+
+// Applying entries. Images: master_machine_image.cc; reads: master_machine_reads.cc.
 
 MasterMachine::MasterMachine(GroupId group, uint32_t shard_count, store::StoreOpener opener)
     : group_(group), shard_count_(shard_count), opener_(std::move(opener)) {
@@ -253,6 +261,354 @@ void MasterMachine::Reset() {
   lost_servers_.clear();
   if (observer_ == nullptr) return;
   for (ShardId id : dropped) observer_->OnShardReplaced(id);
+}
+
+namespace {
+
+constexpr uint32_t kGroupImageFormat = 1;
+constexpr char kGroupImage[] = "group";
+
+// The shard of "shard-00042"; false for any other spelling.
+bool ParseShardImageName(absl::string_view name, ShardId& id) {
+  uint32_t number = 0;
+  if (!absl::ConsumePrefix(&name, "shard-") || !absl::SimpleAtoi(name, &number)) return false;
+  id = ShardId(number);
+  return ShardImageName(id) == absl::StrCat("shard-", name);
+}
+
+}  // namespace
+
+std::string ShardImageName(ShardId id) { return ImageNameOfShard(id); }
+
+std::vector<std::string> MasterMachine::ImageNames() const {
+  std::vector<std::string> names = {kGroupImage};
+  for (const auto& [id, slot] : shards_) names.push_back(ShardImageName(id));
+  return names;
+}
+
+std::string MasterMachine::TakeImage(const std::string& name) const {
+  return BeginImage(name)->Next(std::numeric_limits<size_t>::max());
+}
+
+std::unique_ptr<ImagePieces> MasterMachine::BeginImage(const std::string& name) const {
+  if (name == kGroupImage) return BeginGroupImage(/*with_rules=*/false);
+  ShardId id;
+  CHECK(ParseShardImageName(name, id)) << " image " << name;
+  const auto it = shards_.find(id);
+  CHECK(it != shards_.end()) << " image " << name;
+  return it->second->shard.BeginImage(StampOf(*it->second));
+}
+
+StateMachine::NamedImages MasterMachine::BeginAllImages() const {
+  NamedImages images;
+  images.emplace_back(kGroupImage, BeginGroupImage(shares_rules_));
+  for (const auto& [id, slot] : shards_) {
+    images.emplace_back(ShardImageName(id), slot->shard.BeginImage(StampOf(*slot, shares_rules_)));
+  }
+  return images;
+}
+
+Shard::ImageStamp MasterMachine::StampOf(const Slot& slot, bool shares_rules) const {
+  return {std::max(slot.floor.applied, applied_), std::max(slot.floor.group_time_ms, stamp_max_ms_),
+          shares_rules && slot.shard.rules().shares()};
+}
+
+std::optional<MachineCheckpoint> MasterMachine::BeginCheckpoint() {
+  if (database_ == nullptr) return std::nullopt;
+  SettleSalvage();
+  MachineCheckpoint checkpoint;
+  checkpoint.images.emplace_back(kGroupImage, BeginGroupImage(shares_rules_));
+  std::vector<ObjectDatabase::OwnedTable> tables;
+  for (const auto& [id, slot] : shards_) {
+    checkpoint.images.emplace_back(
+        ShardImageName(id), slot->shard.BeginCheckpoint(StampOf(*slot, shares_rules_), tables));
+  }
+  checkpoint.write_tables = database_->BeginCheckpoint(tables);
+  converted_ = false;
+  rule_changes_ = 0;
+  checkpoint_chunks_ = Count().chunks;
+  return checkpoint;
+}
+
+std::unique_ptr<ImagePieces> MasterMachine::BeginGroupImage(bool with_rules) const {
+  mlog::GroupHeader header;
+  header.set_format(kGroupImageFormat);
+  header.set_applied_index(std::max(group_floor_.applied, applied_).value());
+  header.set_group_time_ms(group_time_ms());
+  header.set_group_id(group_.value());
+  header.set_shard_count(shard_count_);
+  header.set_config_version(config_version_.value());
+  for (GroupId owner : owners_) header.add_shard_owner(owner.value());
+  for (const Accepted& accepted : accepted_) {
+    mlog::GroupHeader::Accepted& out = *header.add_accepted();
+    out.set_version(accepted.version.value());
+    out.set_index(accepted.place.index.value());
+    out.set_command(accepted.place.command);
+  }
+  for (ServerIndex server : lost_servers_) header.add_lost_servers(server.value());
+  header.set_shares_rules(shares_rules_);
+  return WriteGroupImage({std::move(header), with_rules ? rules_ : nullptr});
+}
+
+absl::Status MasterMachine::RestoreImage(const std::string& name, absl::string_view image) {
+  if (name == kGroupImage) return RestoreGroupImage(image);
+  if (name == kCatalogImageName) return RestoreDatabase(image);
+  ShardId id;
+  if (!ParseShardImageName(name, id) || id.value() >= shard_count_) {
+    return absl::DataLossError(absl::StrCat("no image is named ", name));
+  }
+  return RestoreShardImage(id, image);
+}
+
+absl::Status MasterMachine::RestoreShardImage(ShardId id, absl::string_view image) {
+  ASSIGN_OR_RETURN(Shard::Imported imported,
+                   Shard::Import(id, shard_count_, image, EnsureDatabase(), from_checkpoint_,
+                                 restoring_rules_ ? rules_ : nullptr));
+  if (database_ != nullptr && !from_checkpoint_) {
+    imported_objects_ += imported.shard.objects().size();
+    converted_ |= imported_objects_ > 0;
+  }
+  std::unique_ptr<Slot>& slot = shards_[id];
+  slot = std::make_unique<Slot>(
+      Slot{std::move(imported.shard), Floor{imported.stamp.applied, imported.stamp.group_time_ms}});
+  AttachRules(slot->shard);
+  slot->shard.SetObserver(observer_);
+  if (observer_ != nullptr) observer_->OnShardReplaced(id);
+  return absl::OkStatus();
+}
+
+absl::Status MasterMachine::RestoreGroupImage(absl::string_view image) {
+  ASSIGN_OR_RETURN(const GroupImage read, ReadGroupImage(image));
+  if (read.rules != nullptr && !SharingTables().empty()) {
+    return absl::DataLossError("a group image with rules must precede those of its shards");
+  }
+  const mlog::GroupHeader& header = read.header;
+  if (header.format() != kGroupImageFormat) {
+    return absl::DataLossError(absl::StrCat("group image of unknown format ", header.format()));
+  }
+  if (header.group_id() != group_.value() || header.shard_count() != shard_count_) {
+    return absl::DataLossError(absl::StrCat("image is of group ", header.group_id(), " with ",
+                                            header.shard_count(), " shards"));
+  }
+  const size_t owners = header.config_version() == 0 ? 0 : shard_count_;
+  if (static_cast<size_t>(header.shard_owner_size()) != owners ||
+      static_cast<size_t>(header.accepted_size()) > kAcceptedConfigurationsMax) {
+    return absl::DataLossError("group image: header out of range");
+  }
+  std::vector<Accepted> accepted;
+  for (const mlog::GroupHeader::Accepted& one : header.accepted()) {
+    const Accepted next{ConfigVersion(one.version()), {RaftIndex(one.index()), one.command()}};
+    if (next.place.index.value() > header.applied_index() ||
+        (!accepted.empty() &&
+         (accepted.back().place >= next.place || accepted.back().version.Next() != next.version))) {
+      return absl::DataLossError("group image: configurations out of order");
+    }
+    accepted.push_back(next);
+  }
+  if ((accepted.empty() ? 0 : accepted.back().version.value()) != header.config_version()) {
+    return absl::DataLossError("group image: configurations out of order");
+  }
+  group_floor_ = {RaftIndex(header.applied_index()), header.group_time_ms()};
+  config_version_ = ConfigVersion(header.config_version());
+  owners_.clear();
+  for (uint32_t owner : header.shard_owner()) owners_.push_back(GroupId(owner));
+  accepted_ = std::move(accepted);
+  lost_servers_.clear();
+  for (uint32_t server : header.lost_servers()) lost_servers_.emplace(server);
+  shares_rules_ = header.shares_rules();
+  restoring_rules_ = read.rules != nullptr;
+  if (restoring_rules_) rules_ = read.rules;
+  return absl::OkStatus();
+}
+
+uint64_t MasterMachine::group_time_ms() const {
+  return std::max(group_floor_.group_time_ms, stamp_max_ms_);
+}
+
+const Shard* MasterMachine::FindShard(ShardId id) const {
+  const auto it = shards_.find(id);
+  return it == shards_.end() ? nullptr : &it->second->shard;
+}
+
+ShardId MasterMachine::ShardOf(absl::string_view key) const {
+  return ShardOfKey(key, shard_count_);
+}
+
+absl::StatusOr<const Shard*> MasterMachine::Serving(ShardId id) const {
+  const Shard* shard = FindShard(id);
+  if (shard != nullptr && shard->serving()) return shard;
+  GroupId serving;
+  if (shard != nullptr && shard->move().peer.value() != 0) {
+    if (shard->state() == mlog::SHARD_STATE_FROZEN) {
+      return NotReadyError(absl::StrCat("shard ", id.value(), " is being handed over to group ",
+                                        shard->move().peer.value()),
+                           absl::Milliseconds(10));
+    }
+    serving = shard->move().peer;  // it comes from there
+  } else if (id.value() < owners_.size()) {
+    serving = owners_[id.value()];
+  }
+  return WrongGroupError(
+      config_version_.value(),
+      absl::StrCat("shard ", id.value(), " is not served by group ", group_.value()),
+      serving == group_ ? 0 : serving.value());
+}
+
+bool MasterMachine::HasChunk(ChunkHandle handle) const {
+  const Shard* shard = FindShard(handle.shard());
+  return shard != nullptr && shard->chunks().Get(handle.sequence()).has_value();
+}
+
+const ChunkRecord* MasterMachine::FindChunk(ChunkHandle handle) const {
+  const Shard* shard = FindShard(handle.shard());
+  return shard == nullptr ? nullptr : shard->chunks().Find(handle.sequence());
+}
+
+ChunkRecord* MasterMachine::FindLive(ChunkHandle handle) {
+  return const_cast<ChunkRecord*>(FindChunk(handle));
+}
+
+ChunkTable* MasterMachine::LiveChunks(ShardId id) {
+  const auto it = shards_.find(id);
+  return it == shards_.end() ? nullptr : &it->second->shard.mutable_chunks();
+}
+
+bool MasterMachine::IsReferenced(ChunkHandle handle) const {
+  const Shard* shard = FindShard(handle.shard());
+  return shard != nullptr && shard->serving() && shard->IsReferenced(handle.sequence());
+}
+
+bool MasterMachine::IsAllocated(ChunkHandle handle) const {
+  const Shard* shard = FindShard(handle.shard());
+  return shard != nullptr && shard->serving() && shard->IsAllocated(handle.sequence());
+}
+
+bool MasterMachine::IsProvableGarbage(ChunkHandle handle) const {
+  const Shard* shard = FindShard(handle.shard());
+  return shard != nullptr && shard->serving() && shard->IsProvableGarbage(handle.sequence());
+}
+
+absl::StatusOr<const ObjectRecord*> MasterMachine::FindObject(absl::string_view key) const {
+  return FindVersion(key, std::nullopt);
+}
+
+absl::StatusOr<const ObjectRecord*> MasterMachine::FindVersion(
+    absl::string_view key, std::optional<uint64_t> version_id) const {
+  ASSIGN_OR_RETURN(const Shard* shard, Serving(ShardOf(key)));
+  const ObjectRecord* object = shard->FindEntry(key, version_id);
+  if (object == nullptr) {
+    return MakeError(v1::REASON_OBJECT_NOT_FOUND,
+                     version_id.has_value() ? "no such version" : "no such object");
+  }
+  if (!object->is_delete_marker()) return object;
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::REASON_OBJECT_NOT_FOUND);
+  detail.set_delete_marker_id(PublicIdOf(*object));
+  return MakeError(detail, version_id.has_value()
+                               ? "the version is a delete marker"
+                               : "no such object; its newest version is a delete marker");
+}
+
+// Chunks may have any lengths, so those before the first are passed to learn where it begins: at most
+// 65,536.
+std::vector<MasterMachine::ChunkView> MasterMachine::ViewChunks(const Shard& shard,
+                                                                absl::Span<const Run> runs,
+                                                                ChunkPlace first, uint64_t count) {
+  std::vector<ChunkView> views;
+  uint64_t position = 0;
+  uint64_t offset = 0;
+  const auto wants_more = [&] {
+    const bool has_range = first.offset_bytes.has_value() && first.length_bytes != 0 &&
+                           !views.empty() && offset - *first.offset_bytes >= first.length_bytes;
+    return views.size() < count && !has_range;
+  };
+  const auto view = [&](uint64_t sequence, const ChunkRecord& record) {
+    const std::optional<ChunkContent> content = shard.chunks().ContentOf(sequence);
+    const uint64_t end = offset + (content ? content->length_bytes : record.length_bytes());
+    if (first.offset_bytes.has_value() ? *first.offset_bytes < end : first.position <= position) {
+      const auto copy = std::make_shared<const ChunkRecord>(record);
+      views.push_back(
+          {ChunkHandle(shard.id(), sequence), position, offset, copy.get(), copy, content});
+    }
+    ++position;
+    offset = end;
+    return wants_more();
+  };
+  for (const Run& run : runs) {
+    if (wants_more()) shard.chunks().ForEachChunk(run.first, run.end(), view);
+  }
+  return views;
+}
+
+absl::StatusOr<std::vector<MasterMachine::ChunkView>> MasterMachine::FindChunks(
+    absl::string_view key, Generation generation, ChunkPlace first, uint64_t count) const {
+  ASSIGN_OR_RETURN(const Shard* shard, Serving(ShardOf(key)));
+  const ObjectRecord* object = shard->objects().Find(key);
+  if (object != nullptr && object->generation() == generation) {
+    return ViewChunks(*shard, object->chunks(), first, count);
+  }
+  if (const ObjectRecord* version = shard->versions().Find(key, generation)) {
+    return ViewChunks(*shard, version->chunks(), first, count);
+  }
+  const DoomedEntry* doomed = shard->doomed().Find(key, generation);
+  if (doomed != nullptr && !doomed->removing) {
+    return ViewChunks(*shard, doomed->chunks, first, count);
+  }
+  if (generation.value() == 0 || generation.value() > shard->last_generation()) {
+    return MakeError(v1::REASON_OBJECT_NOT_FOUND, "the object never had this generation");
+  }
+  return MakeError(v1::REASON_GENERATION_GONE,
+                   "the object was replaced or deleted since it was looked up");
+}
+
+ListPage MasterMachine::List(const ListQuery& query) const {
+  return ListObjects(ServedObjects(), query);
+}
+
+std::vector<const ObjectTable*> MasterMachine::ServedObjects() const {
+  std::vector<const ObjectTable*> tables;
+  for (const auto& [id, slot] : shards_) {
+    if (slot->shard.serving()) tables.push_back(&slot->shard.objects());
+  }
+  return tables;
+}
+
+MasterMachine::Counts MasterMachine::Count() const {
+  Counts counts;
+  for (const auto& [id, slot] : shards_) {
+    const Shard& shard = slot->shard;
+    if (!shard.serving()) continue;
+    ++counts.shards;
+    counts.objects += shard.objects().size();
+    counts.chunks += shard.chunks().chunk_count();
+    counts.drafts += shard.drafts().size();
+    counts.doomed += shard.doomed().handle_count();
+    counts.sessions += shard.sessions().size();
+  }
+  return counts;
+}
+
+uint64_t MasterMachine::SumDeletedRecordBytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [id, slot] : shards_) {
+    if (slot->shard.owned()) bytes += RecordBytesThatGiveWay(slot->shard.deleted());
+  }
+  return bytes;
+}
+
+MasterMachine::Doomed MasterMachine::SumDoomed() const {
+  Doomed sum;
+  for (const auto& [id, slot] : shards_) {
+    const DoomedList& doomed = slot->shard.doomed();
+    if (!slot->shard.serving() || doomed.size() == doomed.retained_count()) continue;
+    sum.first_due_ms = sum.handles == 0 ? doomed.first_due_ms()
+                                        : std::min(sum.first_due_ms, doomed.first_due_ms());
+    sum.last_due_ms = std::max(sum.last_due_ms, doomed.last_due_ms());
+    sum.last_grace_due_ms = std::max(sum.last_grace_due_ms, doomed.last_grace_due_ms());
+    sum.handles += doomed.handle_count() - doomed.retained_handles();
+    sum.disk_bytes += doomed.disk_bytes();
+  }
+  return sum;
 }
 
 }  // namespace ballast::master

@@ -16,8 +16,8 @@
 #include "absl/strings/string_view.h"
 #include "common/raft/state_machine.h"
 #include "common/types/ids.h"
-#include "services/master/metadata/object_list.h"
-#include "services/master/metadata/shard.h"
+#include "services/master/metadata/objects/object_list.h"
+#include "services/master/metadata/shard/shard.h"
 
 namespace ballast::master {
 

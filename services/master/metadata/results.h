@@ -4,11 +4,11 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "common/types/error.h"
-#include "protos/master_log.pb.h"
-
-// Outcomes of durable commands: mlog::Result is what a replica computes, stores and returns.
+#include "protos/internal/master_log.pb.h"
 
 namespace ballast::master {
+
+// Outcomes of durable commands: mlog::Result is what a replica computes, stores and returns.
 
 namespace mlog = v1::master_log;
 
@@ -20,5 +20,17 @@ mlog::Result Refusal(const absl::Status& status);
 
 // The status a caller sees, with the configuration number as hint for WRONG_GROUP.
 absl::Status ToStatus(const mlog::Result& result);
+
+// Whether a command adds to the state without a bound that is there already: new values, new writes,
+// more chunks, shards of other groups. These are refused while the metadata's disk is full. Everything else goes on:
+// deletes and what follows from them, the end of writes that have begun (their chunks are counted
+// when they are allocated), sessions (without which nothing could be deleted), and what is known of
+// replicas. Pure.
+inline bool Grows(const v1::master_log::Command& command) {
+  return command.has_put_inline() || command.has_begin_write() || command.has_begin_upload() ||
+         command.allocate_chunks().chunk_count() > 0 || command.has_receive_shard() ||
+         command.has_reserve_handles() || command.has_reserve_draft() || command.has_add_events() ||
+         command.update_metadata().metadata_size() > 0;
+}
 
 }  // namespace ballast::master

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/types/events.h"
+#include "common/types/objects/events.h"
 
 namespace ballast::master {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/strings/string_view.h"
-#include "protos/master_log.pb.h"
+#include "protos/internal/master_log.pb.h"
 
 namespace ballast::master {
 

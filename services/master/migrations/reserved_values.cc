@@ -4,9 +4,9 @@
 #include <optional>
 #include <string>
 
-#include "common/types/reserved_keys.h"
-#include "services/master/metadata/database_keys.h"
-#include "services/master/metadata/database_salvage.h"
+#include "common/types/objects/key.h"
+#include "services/master/metadata/database/database_keys.h"
+#include "services/master/metadata/database/database_salvage.h"
 
 namespace ballast::master {
 

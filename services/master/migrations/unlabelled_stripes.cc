@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "common/types/chunks/stripe.h"
 #include "common/types/limits.h"
-#include "common/types/stripe.h"
 
 namespace ballast::master {
 namespace {

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "services/master/maintenance/stripe_search.h"
+#include "services/master/maintenance/erasure/stripe_search.h"
 
 namespace ballast::master {
 

@@ -9,10 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/types/cluster/nodes.h"
+#include "common/types/cluster/role.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
-#include "common/types/node_names.h"
-#include "common/types/role.h"
-#include "common/types/shard_config.h"
 
 namespace ballast::shardctl {
 namespace {

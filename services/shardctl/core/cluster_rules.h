@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "protos/cluster_service.pb.h"
-#include "protos/shardctl_log.pb.h"
+#include "protos/internal/shardctl_log.pb.h"
 
 // How the methods of cluster_service.proto change the cluster record. Pure: hashes, new ids and the
 // time are arguments. After an error the record may be partly changed, and is to be discarded.

@@ -8,8 +8,8 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/types/error.h"
-#include "common/types/key.h"
 #include "common/types/limits.h"
+#include "common/types/objects/key.h"
 #include "services/shardctl/core/pool_table.h"
 #include "services/shardctl/core/protections.h"
 

@@ -7,10 +7,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/types/shard_config.h"
+#include "common/types/cluster/shard_config.h"
 #include "protos/errors.pb.h"
+#include "protos/internal/shardctl_log.pb.h"
 #include "protos/pool_service.pb.h"
-#include "protos/shardctl_log.pb.h"
 #include "protos/shardctl_service.pb.h"
 
 // Between the wire and the log: what a caller asked becomes a command, what a command did becomes

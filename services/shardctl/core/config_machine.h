@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "common/raft/state_machine.h"
-#include "common/types/shard_config.h"
-#include "protos/shardctl_log.pb.h"
+#include "common/types/cluster/shard_config.h"
+#include "protos/internal/shardctl_log.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "services/shardctl/core/config_table.h"
 #include "services/shardctl/core/pool_table.h"

@@ -8,9 +8,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
-#include "common/types/master_groups.h"
 
 namespace ballast::shardctl {
 namespace {

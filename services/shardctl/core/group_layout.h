@@ -6,9 +6,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/types/shard_config.h"
+#include "common/types/cluster/shard_config.h"
 #include "protos/cluster_service.pb.h"
-#include "protos/shardctl_log.pb.h"
+#include "protos/internal/shardctl_log.pb.h"
 #include "services/shardctl/core/config_table.h"
 
 // The rules for the layout of the master groups (GroupLayout in cluster_service.proto). Pure.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/core/log_schema.h"
 
-#include "protos/shardctl_log.pb.h"
+#include "protos/internal/shardctl_log.pb.h"
 
 namespace ballast::shardctl {
 

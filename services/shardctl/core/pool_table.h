@@ -10,8 +10,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "common/routing/hash_ring.h"
+#include "protos/internal/shardctl_log.pb.h"
 #include "protos/pool_service.pb.h"
-#include "protos/shardctl_log.pb.h"
 
 namespace ballast::shardctl {
 
@@ -71,5 +71,29 @@ uint32_t PointsOf(const v1::shardctl_log::PoolServer& server, uint32_t points_pe
 v1::Pool ToWire(const v1::shardctl_log::Pool& pool);
 // For HashRing::Make.
 std::vector<HashRing::Server> RingServersOf(const v1::shardctl_log::Pool& pool);
+
+// The rings of pools that were routed over lately, brought up to date when they are asked for: a
+// few changed servers cost O(points), others a new ring.
+//
+// Concurrency: none. Pure; what it keeps can be made again from the pools, and is bounded.
+class PoolRings {
+ public:
+  explicit PoolRings(size_t bytes_max = size_t{256} << 20) : bytes_max_(bytes_max) {}
+
+  // Valid until the next call. Requires: a pool of PoolTable.
+  const HashRing& RingOf(const v1::shardctl_log::Pool& pool);
+
+  size_t size() const { return rings_.size(); }
+
+ private:
+  struct Kept {
+    uint64_t version = 0;
+    HashRing ring;
+  };
+  void MakeRoom(const std::string& keep);
+
+  const size_t bytes_max_;
+  std::map<std::string, Kept, std::less<>> rings_;
+};
 
 }  // namespace ballast::shardctl

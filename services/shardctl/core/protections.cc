@@ -7,9 +7,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "common/types/erasure_profile.h"
+#include "common/types/chunks/erasure_profile.h"
 #include "common/types/error.h"
-#include "common/types/key.h"
+#include "common/types/objects/key.h"
 
 namespace ballast::shardctl {
 namespace {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "absl/status/status.h"
+#include "protos/internal/shardctl_log.pb.h"
 #include "protos/protection.pb.h"
-#include "protos/shardctl_log.pb.h"
 
 // The setting `protections`: one entry for the store, and one for each bucket that differs from it.
 namespace ballast::shardctl {

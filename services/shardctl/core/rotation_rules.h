@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/types/authority_key.h"
+#include "common/types/cluster/role.h"
 #include "protos/cluster_service.pb.h"
 #include "services/shardctl/core/cluster_rules.h"
 

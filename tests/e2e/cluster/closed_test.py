@@ -30,7 +30,7 @@ LISTENING_TCP, LISTENING_UNIX = "0A", "00010000"
 @functools.cache
 def all_methods():
     with tempfile.NamedTemporaryFile() as out:
-        protos = [path.relative_to(TOP) for path in TOP.glob("protos/*.proto")]
+        protos = [path.relative_to(TOP) for path in TOP.glob("protos/**/*.proto")]
         subprocess.run(["protoc", "-I.", f"-o{out.name}", *protos], cwd=TOP, check=True)
         files = descriptor_pb2.FileDescriptorSet.FromString(Path(out.name).read_bytes()).file
     return [f"/{file.package}.{service.name}/{method.name}" for file in files for service in file.service

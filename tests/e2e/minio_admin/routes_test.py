@@ -14,7 +14,7 @@ from polling import poll_until
 from store_case import http_status
 
 ROUTES = sorted(set(re.findall(r'\{\s*"([A-Z]+)",\s*"([\w/-]+)",\s*"(admin:\w+)"',
-                               (TOP / "gateway/admin/minio/routes.cc").read_text())))
+                               (TOP / "admin/minio/admin_api.cc").read_text())))
 READ = policy(allow("GetObject", "files/*"))
 # Parameters and a body that every route understands. They name the user "victim" or the user's key.
 QUERY = {"accessKey": "victim-key", "user": "victim", "users": "victim", "listType": "all", "group": "absent",

@@ -19,7 +19,7 @@ from bucket_fixture import RETENTION, ProtectedFixture, SmallS3Case
 from cluster_case import FULL, TOP
 from raw_client import RawClient
 
-SOURCE = (TOP / "gateway/s3/policy/actions.cc").read_text()
+SOURCE = (TOP / "catalog/policy/actions.cc").read_text()
 ACTIONS = set(re.findall(r'\{"s3:(\w+)", k', SOURCE))
 # Requests outside of the model are in access/versions_test.py and notifications/watch_test.py.
 OUTSIDE_OF_MODEL = {"ReplicateDelete", "ListenBucketNotification", "ListenNotification"}

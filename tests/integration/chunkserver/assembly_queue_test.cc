@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/chunkserver/assembly_queue.h"
+#include "services/chunkserver/rpc/request_memory.h"
 
 #include <map>
 

@@ -10,7 +10,7 @@
 #include "absl/synchronization/notification.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/status_bridge.h"
-#include "common/types/blocks.h"
+#include "common/types/chunks/blocks.h"
 #include "protos/chunkserver_data_service.grpc.pb.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 #include "tests/support/mem_file_system.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "common/types/local_chunk.h"
+#include "common/types/chunks/local_chunk.h"
 
 namespace ballast {
 

@@ -12,7 +12,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
-#include "common/rpc/grpc_server.h"
+#include "common/rpc/server/grpc_server.h"
 #include "gmock/gmock.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"
 #include "tests/support/status_matchers.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Chunks read and written without the network: there is no server at the address, only the local socket.
-#include "services/chunkserver/local_service.h"
+#include "services/chunkserver/rpc/local_service.h"
 
 #include <filesystem>
 

@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "client/chunk/chunk_io.h"
-#include "common/types/blocks.h"
-#include "services/chunkserver/local_service.h"
+#include "common/types/chunks/blocks.h"
+#include "services/chunkserver/rpc/local_service.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 #include "tests/integration/chunkserver/fake_own_servers.h"
 

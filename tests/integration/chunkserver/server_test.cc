@@ -10,7 +10,7 @@
 #include "absl/synchronization/notification.h"
 #include "client/chunk/chunk_io.h"
 #include "common/env/clock.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 #include "services/shardctl/server.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 #include "tests/integration/chunkserver/fake_master.h"

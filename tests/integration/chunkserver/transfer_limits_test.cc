@@ -6,9 +6,9 @@
 #include <cstdlib>
 #include <thread>
 
-#include "client/chunk/connection_slots.h"
+#include "client/chunk/network_transport.h"
 #include "common/env/clock.h"
-#include "services/chunkserver/request_memory.h"
+#include "services/chunkserver/rpc/request_memory.h"
 
 namespace ballast {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Adoption against a real master: what it costs and what the master knows afterwards.
-#include "gateway/json/embedded/chunk_adopter.h"
+#include "gateway/embedded/chunk_adopter.h"
 
 #include <memory>
 #include <string>
@@ -11,11 +11,10 @@
 #include "client/master/metadata_client.h"
 #include "client/master/routing_cache.h"
 #include "common/base/byte_units.h"
-#include "common/base/crc32c.h"
-#include "common/rpc/shardctl_client.h"
-#include "gateway/json/embedded/embedded_cluster.h"
-#include "gateway/json/embedded/scratch_folder.h"
-#include "gateway/json/embedded/unsynced_file_system.h"
+#include "common/base/crc.h"
+#include "common/rpc/peers/shardctl_client.h"
+#include "gateway/embedded/embedded_backend.h"
+#include "gateway/embedded/scratch_folder.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

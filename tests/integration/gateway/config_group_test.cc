@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // The replica group behind set_config and config_update: a real master, asked what it has applied.
-#include "gateway/json/embedded/config_group.h"
+#include "gateway/embedded/config_group.h"
 
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "client/master/grpc_master_api.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/limits.h"
-#include "gateway/json/embedded/scratch_folder.h"
-#include "gateway/json/embedded/unsynced_file_system.h"
+#include "gateway/embedded/scratch_folder.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

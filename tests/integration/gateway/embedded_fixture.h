@@ -10,9 +10,9 @@
 
 #include "absl/time/clock.h"
 #include "common/base/byte_units.h"
-#include "common/env/file_system.h"
-#include "gateway/json/embedded/embedded_backend.h"
-#include "gateway/json/embedded/scratch_folder.h"
+#include "common/env/files/file_system.h"
+#include "gateway/embedded/embedded_backend.h"
+#include "gateway/embedded/scratch_folder.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/integration/poll_until.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The relay against a master that the test plays, behind a real shard controller.
-#include "gateway/json/remote/heartbeat_relay.h"
+#include "gateway/remote/heartbeat_relay.h"
 
 #include <atomic>
 #include <memory>
@@ -8,11 +8,10 @@
 #include <vector>
 
 #include "client/client.h"
-#include "common/rpc/grpc_server.h"
+#include "common/rpc/server/grpc_server.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
-#include "gateway/json/embedded/scratch_folder.h"
-#include "gateway/json/embedded/unsynced_file_system.h"
+#include "gateway/embedded/scratch_folder.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The gateway's backend over a cluster that is not its own, with real chunk servers.
-#include "gateway/json/remote/remote_backend.h"
+#include "gateway/remote/remote_backend.h"
 
 #include <algorithm>
 #include <functional>
@@ -11,10 +11,9 @@
 #include "absl/time/clock.h"
 #include "client/client.h"
 #include "common/base/byte_units.h"
-#include "gateway/json/embedded/embedded_cluster.h"
-#include "gateway/json/embedded/scratch_folder.h"
-#include "gateway/json/embedded/unsynced_file_system.h"
-#include "gateway/json/remote/server_id.h"
+#include "gateway/embedded/embedded_backend.h"
+#include "gateway/embedded/scratch_folder.h"
+#include "gateway/remote/cluster_views.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "services/chunkserver/server.h"

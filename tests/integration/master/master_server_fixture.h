@@ -18,7 +18,7 @@
 #include "common/routing/replica_digest.h"
 #include "common/routing/shard_router.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/status_bridge.h"
 #include "gtest/gtest.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"

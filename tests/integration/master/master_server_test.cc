@@ -4,7 +4,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "services/master/leader/registry_file.h"
+#include "services/master/leader/member.h"
 #include "tests/integration/master/master_server_fixture.h"
 
 namespace ballast::master {

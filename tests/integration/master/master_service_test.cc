@@ -2,8 +2,8 @@
 #include <string>
 #include <vector>
 
+#include "common/types/cluster/shard_config.h"
 #include "common/types/limits.h"
-#include "common/types/shard_set.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/integration/master/service_fixture.h"

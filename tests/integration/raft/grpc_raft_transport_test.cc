@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/grpc_raft_transport.h"
+#include "common/raft/rpc/grpc_raft_transport.h"
 
 #include <grpcpp/client_context.h>
 
@@ -11,15 +11,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
-#include "common/raft/raft_log.h"
+#include "common/raft/log/raft_log.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/grpc_server.h"
+#include "common/rpc/server/grpc_server.h"
 #include "common/rpc/status_bridge.h"
 #include "gtest/gtest.h"
-#include "protos/raft_service.grpc.pb.h"
+#include "protos/internal/raft_service.grpc.pb.h"
 #include "tests/support/set_machine.h"
 #include "tests/support/status_matchers.h"
 

@@ -6,7 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
-#include "common/rpc/rpc_roles.h"
+#include "common/rpc/trust/rpc_roles.h"
 #include "google/protobuf/compiler/importer.h"
 #include "tests/integration/rpc/other_user.h"
 #include "tests/integration/rpc/security_fixture.h"

@@ -16,9 +16,9 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/clock.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/grpc_server.h"
-#include "common/rpc/process_security.h"
+#include "common/rpc/server/grpc_server.h"
 #include "common/rpc/status_bridge.h"
+#include "common/rpc/trust/process_security.h"
 #include "common/security/certificates.h"
 #include "gtest/gtest.h"
 

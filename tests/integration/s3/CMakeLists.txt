@@ -1,5 +1,5 @@
 # A whole store in the test's process; see store_harness.h.
-ballast_library(store_harness SOURCES actor.cc store_harness.cc DEPS node_store GTest::gmock)
+ballast_library(store_harness SOURCES actor.cc store_harness.cc DEPS ballastd_store GTest::gmock)
 target_compile_options(store_harness PRIVATE -O0)
 add_subdirectory(handlers)
 add_subdirectory(same_answers)
@@ -21,7 +21,7 @@ ballast_test(s3_rules_test LABEL integration TIMEOUT 1200
     store_harness_test.cc
     system_records_test.cc
     unsafe_copies_test.cc
-  DEPS apply_provision disk_conversion store_harness test_support)
+  DEPS importer store_harness test_support)
 # A process of its own, because the finding OVERLOADED is the whole process's.
 ballast_test(s3_admission_test LABEL integration SOURCES admission_test.cc DEPS store_harness)
 # A process of its own, because it counts what the process allocates.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Requests to a store whose only slot for transfers is taken by the test.
-#include "gateway/s3/admission/admission.h"
+#include "s3/admission/admission.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,9 +12,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/metrics/samples.h"
-#include "gateway/s3/admission/document_work.h"
-#include "gateway/s3/endpoint.h"
-#include "gateway/s3/router.h"
+#include "s3/endpoint.h"
+#include "s3/router.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
 
-#include "client/admin/records.h"
+#include "catalog/records/records.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/integration/s3/store_harness.h"

@@ -10,18 +10,18 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
-#include "gateway/admin/message_json.h"
-#include "gateway/admin/methods/call.h"
-#include "gateway/admin/standby/bucket_settings.h"
-#include "gateway/s3/model/acl.h"
-#include "gateway/s3/model/buckets.h"
-#include "gateway/s3/model/interim_policy.h"
-#include "gateway/s3/model/setting_table.h"
-#include "gateway/transfer/local_store.h"
-#include "gateway/transfer/setting_documents.h"
+#include "admin/message_json.h"
+#include "admin/methods/call.h"
+#include "admin/standby/bucket_settings.h"
+#include "catalog/buckets/buckets.h"
+#include "catalog/documents/acl.h"
+#include "catalog/documents/interim_policy.h"
+#include "catalog/documents/setting_table.h"
+#include "importer/apply/provision.h"
+#include "importer/s3/store_import.h"
+#include "replication/transfer/local_store.h"
+#include "replication/transfer/setting_documents.h"
 #include "tests/integration/s3/store_harness.h"
-#include "tools/apply/provision.h"
-#include "tools/import/store_import.h"
 
 namespace ballast::harness {
 namespace {

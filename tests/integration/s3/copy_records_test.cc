@@ -5,18 +5,18 @@
 #include <string>
 #include <vector>
 
-#include "client/admin/records.h"
-#include "gateway/admin/standby/entries.h"
-#include "gateway/replication/imported_buckets.h"
-#include "gateway/replication/limitations/records.h"
-#include "gateway/replication/pending_upload.h"
-#include "gateway/s3/model/destinations.h"
-#include "gateway/s3/model/key_files.h"
-#include "gateway/s3/model/named_keys.h"
-#include "gateway/s3/model/replication_rules.h"
-#include "gateway/s3/oidc/provider_store.h"
-#include "gateway/s3/vault/keys.h"
-#include "gateway/transfer/resumption.h"
+#include "admin/standby/entries.h"
+#include "catalog/config/destinations.h"
+#include "catalog/documents/replication_rules.h"
+#include "catalog/keys/key_files.h"
+#include "catalog/keys/key_ring_store.h"
+#include "catalog/keys/vault/keys.h"
+#include "catalog/records/records.h"
+#include "replication/delivery/imported_buckets.h"
+#include "replication/delivery/key_requests.h"
+#include "replication/limitations/records.h"
+#include "replication/transfer/verified_upload.h"
+#include "s3/integrations/oidc/provider_store.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {

@@ -9,16 +9,15 @@
 #include <string>
 #include <vector>
 
-#include "client/admin/records.h"
-#include "common/rpc/direct_call.h"
+#include "admin/message_json.h"
+#include "admin/methods/call.h"
+#include "admin/standby/progress.h"
+#include "catalog/records/records.h"
+#include "common/rpc/server/direct_call.h"
 #include "common/types/error.h"
 #include "common/types/rpc_method.h"
-#include "gateway/admin/message_json.h"
-#include "gateway/admin/methods/call.h"
-#include "gateway/admin/standby/lease.h"
-#include "gateway/admin/standby/progress.h"
-#include "gateway/replication/recovery/consistent_rights.h"
 #include "protos/admin_standby.pb.h"
+#include "replication/recovery/described_records.h"
 #include "tests/harness/scaled.h"
 #include "tests/integration/s3/store_harness.h"
 

@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "catalog/protocol/version_ids.h"
 #include "client/object/versions.h"
-#include "gateway/s3/model/version_ids.h"
-#include "gateway/s3/notify/event_record.h"
+#include "s3/events/delivery_round.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {

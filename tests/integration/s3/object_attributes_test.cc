@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/object_attributes.h"
+#include "catalog/objects/object_attributes.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
+#include "catalog/buckets/buckets.h"
+#include "catalog/objects/object_facts.h"
 #include "client/public/client.h"
-#include "gateway/s3/model/buckets.h"
-#include "gateway/s3/model/object_facts.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/plaintext_scan.h"
+#include "catalog/keys/auto_encryption.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
-#include "gateway/s3/model/buckets.h"
+#include "catalog/buckets/buckets.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {

@@ -7,11 +7,11 @@
 #include <map>
 #include <string>
 
-#include "client/records/storage.h"
+#include "catalog/records/storage.h"
 #include "common/env/clock.h"
 #include "common/metrics/samples.h"
-#include "gateway/s3/api/options.h"
-#include "gateway/s3/router.h"
+#include "s3/api/options.h"
+#include "s3/router.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "gateway/s3/http/response.h"
+#include "catalog/protocol/response.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/setting_table.h"
+#include "catalog/documents/setting_table.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <string>
 #include <variant>
 
-#include "gateway/s3/model/buckets.h"
+#include "catalog/buckets/buckets.h"
 
 namespace ballast::harness {
 namespace {

@@ -15,15 +15,15 @@
 #include <stdexcept>
 
 #include "absl/strings/str_cat.h"
+#include "admin/objects/services.h"
+#include "admin/service.h"
 #include "client/master/cache_age.h"
 #include "client/public/cancellation.h"
 #include "common/base/log.h"
 #include "common/base/rng.h"
 #include "common/cli/descriptors.h"
-#include "gateway/admin/http_api.h"
-#include "gateway/rpc/services.h"
-#include "node/start/provisioning.h"
-#include "node/store.h"
+#include "programs/ballastd/start/start_settings.h"
+#include "programs/ballastd/store.h"
 #include "tests/integration/s3/reply_sink.h"
 
 namespace ballast::harness {

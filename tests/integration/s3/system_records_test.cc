@@ -5,11 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "client/admin/records.h"
-#include "client/records/envelope.h"
-#include "client/records/kinds.h"
-#include "client/records/migrations.h"
-#include "client/records/storage.h"
+#include "catalog/records/envelope.h"
+#include "catalog/records/migrations.h"
+#include "catalog/records/records.h"
+#include "catalog/records/storage.h"
 #include "common/base/byte_units.h"
 #include "common/base/rng.h"
 #include "tests/integration/s3/store_harness.h"

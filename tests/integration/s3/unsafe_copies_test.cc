@@ -7,12 +7,12 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "client/admin/records.h"
-#include "common/types/restore_record.h"
-#include "gateway/replication/progress.h"
-#include "gateway/replication/remote_link.h"
-#include "gateway/s3/http/server.h"
-#include "gateway/s3/model/replicas.h"
+#include "catalog/objects/replicas.h"
+#include "catalog/records/records.h"
+#include "common/types/cluster/restore_record.h"
+#include "replication/progress.h"
+#include "replication/remote_link.h"
+#include "s3/http/server.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What a store refuses and accepts during and after a switch.
-#include "client/admin/write_fence.h"
+#include "catalog/records/write_fence.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

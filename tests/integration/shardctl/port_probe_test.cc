@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
-#include "common/env/tcp_socket.h"
-#include "common/rpc/address_lookups.h"
+#include "common/env/sockets/tcp_socket.h"
+#include "common/rpc/peers/address_lookups.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

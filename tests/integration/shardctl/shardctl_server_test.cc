@@ -12,7 +12,7 @@
 #include "absl/synchronization/notification.h"
 #include "common/base/rng.h"
 #include "common/base/uuid.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 #include "gmock/gmock.h"
 #include "services/shardctl/server.h"
 #include "tests/harness/scaled.h"

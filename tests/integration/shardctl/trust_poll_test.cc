@@ -5,9 +5,9 @@
 #include <string>
 
 #include "absl/synchronization/notification.h"
-#include "common/env/file_system.h"
-#include "common/rpc/trust_agent.h"
-#include "common/rpc/unary_answer.h"
+#include "common/env/files/file_system.h"
+#include "common/rpc/server/direct_call.h"
+#include "common/rpc/trust/trust_agent.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/integration/poll_until.h"

@@ -7,11 +7,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
-#include "gateway/s3/model/encryption_setting.h"
-#include "gateway/s3/model/setting_table.h"
-#include "tools/ballast/buckets/edits.h"
-#include "tools/ballast/buckets/setting_file.h"
-#include "tools/ballast/buckets/settings.h"
+#include "catalog/documents/encryption_setting.h"
+#include "catalog/documents/setting_table.h"
+#include "programs/ballast/buckets/settings.h"
 
 namespace ballast::bucket_cli {
 namespace {

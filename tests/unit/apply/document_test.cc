@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/apply/document.h"
+#include "importer/apply/document.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "gateway/s3/model/lifecycle_rules.h"
+#include "catalog/documents/lifecycle_rules.h"
 
 namespace ballast::apply {
 namespace {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/backup/backup_file.h"
 
+#include "importer/backup/restore_keys.h"
 #include "tests/support/hex_example.h"
 #include "tests/unit/backup/sample_backup.h"
-#include "tools/backup/verify.h"
 
 namespace ballast::backup {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/backup/restore_keys.h"
+#include "importer/backup/restore_keys.h"
 
 #include <optional>
 #include <set>
@@ -10,7 +10,7 @@
 #include "common/base/uuid.h"
 #include "common/security/crypto.h"
 #include "gtest/gtest.h"
-#include "protos/shardctl_log.pb.h"
+#include "protos/internal/shardctl_log.pb.h"
 #include "services/shardctl/core/cluster_rules.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"

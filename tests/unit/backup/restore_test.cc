@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/backup/restore.h"
+#include "importer/backup/restore.h"
 
 #include <map>
 
 #include "absl/strings/match.h"
 #include "common/base/uuid.h"
-#include "common/raft/loopback_transport.h"
-#include "common/raft/member_folder.h"
-#include "common/raft/raft_log.h"
+#include "common/raft/log/raft_log.h"
+#include "common/raft/rpc/member_growth.h"
+#include "common/raft/storage/member_folder.h"
 #include "common/security/security_directory.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/server_identity.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/backup/shard_rebase.h"
+#include "importer/backup/restore.h"
 
 #include "tests/unit/backup/sample_backup.h"
 

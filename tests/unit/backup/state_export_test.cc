@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/state_export.h"
+#include "common/raft/rpc/log_backup.h"
 
 #include <map>
 

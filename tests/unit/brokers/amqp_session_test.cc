@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/brokers/amqp_session.h"
+#include "s3/integrations/brokers/amqp_session.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/brokers/settings.h"
+#include "s3/integrations/brokers/settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

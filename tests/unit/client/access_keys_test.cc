@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/admin/access_keys.h"
+#include "catalog/identity/access_keys.h"
 
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
-#include "common/types/reserved_keys.h"
+#include "common/types/objects/key.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/master/cluster_memory.h"
+#include "client/master/shardctl_source.h"
 
 #include <stdlib.h>
 

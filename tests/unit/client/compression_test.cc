@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "client/object/chunk_buffer.h"
-#include "client/object/object_copier.h"
-#include "common/types/compressed_chunk.h"
+#include "client/object/object_reader.h"
+#include "common/types/chunks/compressed_chunk.h"
 #include "tests/support/log_lines.h"
 #include "tests/unit/client/stripe_fixture.h"
 

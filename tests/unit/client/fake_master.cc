@@ -6,12 +6,12 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/master/request_identity.h"
+#include "client/master/metadata_client.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/routing/shard_router.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
-#include "common/types/shard_set.h"
 
 namespace ballast::client {
 

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "client/master/master_api.h"
-#include "common/types/erasure_profile.h"
+#include "common/types/chunks/erasure_profile.h"
 #include "common/types/ids.h"
 #include "tests/unit/client/fake_cluster.h"
 

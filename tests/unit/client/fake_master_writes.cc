@@ -2,10 +2,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/master/request_identity.h"
-#include "common/base/crc32c.h"
+#include "client/master/metadata_client.h"
+#include "common/base/crc.h"
+#include "common/types/chunks/stripe.h"
 #include "common/types/error.h"
-#include "common/types/stripe.h"
 #include "tests/unit/client/fake_master.h"
 
 // Large writes, batches and moves of the fake master.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 #include "protos/cluster_service.pb.h"
 #include "tests/unit/client/fake_client.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/object/object_copier.h"
+#include "client/object/object_reader.h"
 
 #include <atomic>
 

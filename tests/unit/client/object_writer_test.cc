@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <thread>
 
-#include "client/object/stream_memory.h"
+#include "client/object/transfer_memory.h"
 #include "common/types/error.h"
 #include "tests/unit/client/client_fixture.h"
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/admin/record_cache.h"
+#include "catalog/records/records.h"
 
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "client/admin/records.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/client/fake_client.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/master/request_identity.h"
+#include "client/master/metadata_client.h"
 
 #include "gtest/gtest.h"
 

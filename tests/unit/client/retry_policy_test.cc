@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/master/retry_policy.h"
+#include "client/master/retry_loop.h"
 
 #include "common/types/error.h"
 #include "gtest/gtest.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/master/shardctl_source.h"
 
-#include "common/rpc/shardctl_client.h"
+#include "common/rpc/peers/shardctl_client.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/client/fake_client.h"

@@ -2,10 +2,10 @@
 // Puts of erasure-coded chunks: WriteStripe, and DraftWriter around it.
 #include <set>
 
-#include "client/object/object_copier.h"
-#include "client/object/stream_memory.h"
+#include "client/object/object_reader.h"
+#include "client/object/transfer_memory.h"
 #include "common/env/clock.h"
-#include "common/types/erasure_profile.h"
+#include "common/types/chunks/erasure_profile.h"
 #include "tests/unit/client/stripe_fixture.h"
 
 namespace ballast::client {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/cluster/cluster_plan.h"
+#include "programs/ballastd/cluster/cluster_plan.h"
 
 #include <algorithm>
 #include <map>

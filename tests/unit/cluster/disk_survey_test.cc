@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/disks/disk_survey.h"
+#include "programs/ballastd/disks/disk_survey.h"
 
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"

@@ -3,7 +3,6 @@
 
 #include "common/base/status_macros.h"
 #include "common/security/security_directory.h"
-#include "common/security/wrapping_key.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"

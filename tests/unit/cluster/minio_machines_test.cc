@@ -7,14 +7,13 @@
 #include "absl/strings/str_join.h"
 #include "common/base/byte_units.h"
 #include "common/base/uuid.h"
-#include "common/rpc/grpc_server.h"
+#include "common/rpc/server/grpc_server.h"
 #include "gmock/gmock.h"
-#include "node/minio/file_service.h"
-#include "node/minio/hosts.h"
-#include "node/minio/remote_disks.h"
-#include "node/minio/safety.h"
-#include "node/minio/verdicts.h"
-#include "tools/import/redundancy_check.h"
+#include "importer/s3/destination_space.h"
+#include "programs/ballastd/minio/check.h"
+#include "programs/ballastd/minio/hosts.h"
+#include "programs/ballastd/minio/machines.h"
+#include "programs/ballastd/minio/preparation.h"
 
 namespace ballast::standalone {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/cluster/port_rotation.h"
+#include "programs/ballastd/cluster/port_rotation.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/process/restart.h"
+#include "programs/ballastd/process/restart.h"
 
 #include <sstream>
 #include <string>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/membership/second_cluster.h"
+#include "programs/ballastd/membership/second_cluster.h"
 
 #include <gtest/gtest.h>
 

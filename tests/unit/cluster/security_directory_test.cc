@@ -2,7 +2,7 @@
 #include "common/security/security_directory.h"
 
 #include "common/security/crypto.h"
-#include "common/security/wrapping_key.h"
+#include "common/security/key_files.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/start/start_wait.h"
+#include "programs/ballastd/start/start_wait.h"
 
-#include "common/env/tcp_socket.h"
-#include "common/rpc/slow_server.h"
+#include "common/env/sockets/tcp_socket.h"
+#include "common/rpc/peers/dialing.h"
 #include "common/types/error.h"
 #include "gtest/gtest.h"
-#include "node/membership/enrollment.h"
+#include "programs/ballastd/membership/enrollment.h"
 
 namespace ballast::standalone {
 namespace {

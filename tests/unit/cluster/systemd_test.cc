@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "node/systemd/journal.h"
-#include "node/systemd/pending_mounts.h"
+#include "programs/ballastd/process/pending_mounts.h"
+#include "programs/ballastd/process/systemd.h"
 
 namespace ballast::standalone {
 namespace {

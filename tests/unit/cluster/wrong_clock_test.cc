@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/security/wrong_clock.h"
+#include "common/security/certificates.h"
 
 #include <gtest/gtest.h>
 #include <openssl/pem.h>
@@ -10,7 +10,6 @@
 
 #include "absl/time/clock.h"
 #include "common/base/uuid.h"
-#include "common/security/certificates.h"
 
 namespace ballast::security {
 namespace {

@@ -5,14 +5,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/model/event_targets.h"
-#include "gateway/s3/model/minio_event_rules.h"
-#include "gateway/s3/model/notification_rules.h"
-#include "gateway/s3/notify/broker_round.h"
-#include "gateway/s3/notify/event_record.h"
-#include "gateway/s3/notify/read_queue.h"
+#include "catalog/documents/notification_rules.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "s3/events/broker_worker.h"
+#include "s3/events/delivery_round.h"
+#include "s3/events/read_events.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/leader/change_feed.h"
+#include "services/master/leader/objects/change_feed.h"
 
 #include <optional>
 #include <string>

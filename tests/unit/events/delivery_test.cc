@@ -3,11 +3,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/http/s3_error.h"
-#include "gateway/s3/model/notification_rules.h"
-#include "gateway/s3/notify/delivery_round.h"
-#include "gateway/s3/notify/webhook_sender.h"
+#include "catalog/documents/notification_rules.h"
+#include "catalog/protocol/s3_error.h"
 #include "gtest/gtest.h"
+#include "s3/events/delivery_round.h"
+#include "s3/events/webhook_sender.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/integration_rules.h"
+#include "catalog/config/integration_rules.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "gateway/s3/model/minio_config_text.h"
+#include "catalog/config/minio_config.h"
 
 namespace ballast::s3::config {
 namespace {

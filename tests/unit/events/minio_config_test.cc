@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/minio_config.h"
+#include "catalog/config/minio_config.h"
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/model/minio_config_text.h"
-#include "gateway/s3/model/minio_event_rules.h"
-#include "gateway/s3/model/notification_rules.h"
+#include "catalog/documents/notification_rules.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

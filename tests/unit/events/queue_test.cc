@@ -2,12 +2,12 @@
 #include <string>
 #include <vector>
 
-#include "common/types/events.h"
-#include "services/master/leader/event_reservations.h"
-#include "services/master/leader/object_reads.h"
-#include "services/master/metadata/event_calls.h"
-#include "services/master/metadata/image_records.h"
-#include "services/master/metadata/shard_rebase.h"
+#include "common/types/objects/events.h"
+#include "services/master/leader/objects/object_reads.h"
+#include "services/master/leader/objects/target_reservations.h"
+#include "services/master/metadata/events/event_calls.h"
+#include "services/master/metadata/shard/image_records.h"
+#include "services/master/metadata/shard/shard_rebase.h"
 #include "tests/support/hex_example.h"
 #include "tests/unit/versions/version_fixture.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/admin/event_report.h"
+#include "admin/reports/event_report.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

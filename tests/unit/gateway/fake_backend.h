@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/synchronization/mutex.h"
-#include "gateway/json/cluster_backend.h"
+#include "gateway/cluster_backend.h"
 
 namespace ballast::gateway {
 

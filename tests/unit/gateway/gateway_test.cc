@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The front with its threads and pipes.
-#include "gateway/json/gateway.h"
+#include "gateway/gateway.h"
 
 #include <fcntl.h>
 #include <signal.h>

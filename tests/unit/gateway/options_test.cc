@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/options.h"
+#include "gateway/options.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/replication/replicator.h"
+#include "replication/delivery/replicator.h"
 
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
-#include "gateway/s3/model/key_ring_store.h"
+#include "catalog/keys/key_ring_store.h"
 #include "gtest/gtest.h"
 #include "protos/replication.pb.h"
 #include "tests/unit/client/fake_client.h"

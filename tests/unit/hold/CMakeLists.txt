@@ -1,1 +1,1 @@
-ballast_test(hold_test LABEL unit SOURCES hold_test.cc DEPS node_hold test_support)
+ballast_test(hold_test LABEL unit SOURCES hold_test.cc DEPS ballastd_logic test_support)

@@ -2,11 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/match.h"
-#include "gateway/s3/ldap/dn.h"
-#include "gateway/s3/ldap/entry.h"
-#include "gateway/s3/ldap/mappings.h"
-#include "gateway/s3/ldap/person.h"
-#include "gateway/s3/ldap/resolver.h"
+#include "s3/integrations/ldap/accounts.h"
+#include "s3/integrations/ldap/entry.h"
+#include "s3/integrations/ldap/lookup.h"
+#include "s3/integrations/ldap/person.h"
 
 namespace ballast::s3::ldap {
 namespace {

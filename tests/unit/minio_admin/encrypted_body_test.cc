@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/admin/minio/encrypted_body.h"
+#include "admin/minio/encrypted_body.h"
 
 #include <string>
 

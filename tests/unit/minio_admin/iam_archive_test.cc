@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/admin/minio/iam_archive.h"
+#include "admin/minio/iam_archive.h"
 
 #include <string>
 #include <utility>
@@ -9,7 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "gateway/admin/message_json.h"
+#include "admin/message_json.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

@@ -4,8 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "gateway/admin/minio/metrics_names.h"
-#include "gateway/admin/minio/metrics_token.h"
+#include "admin/minio/metrics_names.h"
 #include "gtest/gtest.h"
 
 namespace ballast::admin::minio {

@@ -2,4 +2,4 @@
 # Tests of the reader of MinIO's disks.
 ballast_test(minio_disks_test LABEL unit
   SOURCES content_test.cc files_test.cc live_test.cc quorum_test.cc reader_test.cc server_config_test.cc space_forecast_test.cc
-  DEPS live_plans minio_disks space_forecast)
+  DEPS importer_logic)

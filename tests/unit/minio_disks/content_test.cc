@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/minio/content.h"
+#include "importer/minio/disks/content.h"
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "tools/import/minio/dare.h"
-#include "tools/import/minio/data_keys.h"
-#include "tools/import/minio/s2.h"
-#include "tools/import/minio/shards.h"
+#include "importer/minio/disks/data_keys.h"
+#include "importer/minio/disks/version_reader.h"
 
 namespace ballast::s3::importer::minio {
 namespace {

@@ -8,12 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "gtest/gtest.h"
-#include "tools/import/minio/identity_files.h"
-#include "tools/import/minio/packed.h"
-#include "tools/import/minio/system_files.h"
-#include "tools/import/minio/version_headers.h"
-#include "tools/import/minio/version_reader.h"
-#include "tools/import/minio/xl_meta.h"
+#include "importer/minio/disks/stored_key.h"
+#include "importer/minio/disks/system_files.h"
+#include "importer/minio/disks/version_reader.h"
+#include "importer/minio/disks/xl_meta.h"
 
 namespace ballast::s3::importer::minio {
 namespace {

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "common/base/byte_units.h"
-#include "tools/import/live/difference_plan.h"
-#include "tools/import/live/downtime.h"
-#include "tools/import/live/hidden_patterns.h"
+#include "importer/minio/difference_plan.h"
+#include "importer/minio/downtime.h"
+#include "importer/s3/hidden_patterns.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/minio/quorum.h"
+#include "importer/minio/disks/stored_key.h"
 
 #include <list>
 #include <string>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/minio/server_config.h"
+#include "importer/minio/disks/system_files.h"
 
 #include "gtest/gtest.h"
 

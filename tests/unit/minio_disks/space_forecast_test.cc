@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/space_forecast.h"
+#include "importer/s3/space_forecast.h"
 
 #include "common/base/byte_units.h"
 #include "gtest/gtest.h"

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/oidc/service_accounts.h"
+#include "s3/integrations/oidc/service_accounts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_join.h"
-#include "gateway/s3/http/s3_error.h"
+#include "catalog/protocol/s3_error.h"
 
 namespace ballast::s3::oidc {
 namespace {

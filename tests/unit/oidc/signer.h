@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "gateway/s3/oidc/json_fields.h"
+#include "s3/integrations/oidc/provider.h"
 
 namespace ballast::s3::oidc {
 

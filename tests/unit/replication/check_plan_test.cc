@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/replication/core/check_plan.h"
+#include "replication/core/check_state.h"
 
 #include <gtest/gtest.h>
 

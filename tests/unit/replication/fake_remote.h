@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "gateway/replication/core/key_stores.h"
+#include "replication/core/key_stores.h"
 
 namespace ballast::replication {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/replication/core/fetch_cursors.h"
+#include "replication/core/reservation.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -8,9 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "gateway/replication/core/reservation.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/replication_calls.h"
+#include "services/master/metadata/events/replication_calls.h"
 #include "tests/unit/master/metadata/machine_fixture.h"
 
 namespace ballast::master {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/replication/core/key_delivery.h"
+#include "replication/core/key_delivery.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,8 +8,8 @@
 #include <string>
 
 #include "common/base/rng.h"
-#include "common/types/history.h"
-#include "common/types/key.h"
+#include "common/types/objects/history.h"
+#include "common/types/objects/key.h"
 #include "tests/unit/replication/key_fixture.h"
 
 namespace ballast::replication {

@@ -12,9 +12,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "gateway/replication/core/key_delivery.h"
-#include "gateway/replication/core/key_stores.h"
 #include "protos/replication.pb.h"
+#include "replication/core/key_delivery.h"
+#include "replication/core/key_stores.h"
 #include "tests/unit/replication/fake_remote.h"
 
 namespace ballast::replication {

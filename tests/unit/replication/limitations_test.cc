@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/replication/limitations/records.h"
-#include "gateway/replication/limitations/reduction.h"
-#include "gateway/transfer/remote_store.h"
+#include "replication/limitations/limitation.h"
+#include "replication/limitations/records.h"
+#include "replication/transfer/remote_store.h"
 
 namespace ballast::replication {
 namespace {

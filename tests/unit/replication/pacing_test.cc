@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/replication/core/pacing.h"
+#include "replication/core/reservation.h"
 
 #include <gtest/gtest.h>
 
-#include "common/types/replica_origin.h"
+#include "common/types/objects/replica_origin.h"
 
 namespace ballast::replication {
 namespace {

@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/replication/recovery/catalog.h"
-#include "gateway/s3/model/bucket_name.h"
-#include "gateway/s3/model/replication_rules.h"
+#include "catalog/buckets/bucket.h"
+#include "catalog/documents/replication_rules.h"
 #include "gtest/gtest.h"
+#include "replication/recovery/remote_files.h"
 
 namespace ballast::recovery {
 namespace {

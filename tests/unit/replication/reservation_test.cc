@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/replication/core/reservation.h"
+#include "replication/core/reservation.h"
 
 #include <array>
 #include <cstddef>
@@ -11,9 +11,9 @@
 #include "common/base/rng.h"
 #include "common/base/steady_time.h"
 #include "common/types/ids.h"
-#include "common/types/reservation_times.h"
+#include "common/types/objects/events.h"
 #include "gtest/gtest.h"
-#include "services/master/leader/target_reservations.h"
+#include "services/master/leader/objects/target_reservations.h"
 #include "tests/unit/master/metadata/machine_fixture.h"
 
 namespace ballast::master {

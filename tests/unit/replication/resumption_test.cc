@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/transfer/resumption.h"
+#include "replication/transfer/verified_upload.h"
 
 #include <set>
 #include <string>
@@ -8,9 +8,9 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "gateway/transfer/remote_store.h"
-#include "gateway/transfer/retry_after.h"
 #include "gtest/gtest.h"
+#include "replication/transfer/remote_store.h"
+#include "replication/transfer/retry_after.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "gateway/replication/core/surplus.h"
+#include "replication/core/key_comparison.h"
 #include "tests/unit/replication/key_fixture.h"
 
 namespace ballast::replication {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/admin/switchover/settings_diff.h"
+#include "admin/switchover/unsent.h"
 
 #include <optional>
 #include <string>

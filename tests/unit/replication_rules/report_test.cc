@@ -2,7 +2,7 @@
 #include <cstdint>
 #include <string>
 
-#include "gateway/admin/replication_report.h"
+#include "admin/reports/replication_report.h"
 #include "gtest/gtest.h"
 
 namespace ballast::admin {

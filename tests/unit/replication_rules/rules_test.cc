@@ -10,11 +10,10 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "catalog/documents/replication_rules.h"
+#include "catalog/protocol/s3_error.h"
+#include "catalog/protocol/xml.h"
 #include "common/base/rng.h"
-#include "gateway/s3/http/s3_error.h"
-#include "gateway/s3/model/replication_document.h"
-#include "gateway/s3/model/replication_rules.h"
-#include "gateway/s3/model/xml.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3 {

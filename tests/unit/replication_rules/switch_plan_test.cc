@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/admin/switchover/plan.h"
+#include "admin/switchover/plan.h"
 
 namespace ballast::admin::switchover {
 namespace {

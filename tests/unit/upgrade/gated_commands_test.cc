@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/raft/level_rules.h"
-#include "protos/shardctl_log.pb.h"
-#include "services/master/metadata/log_schema.h"
+#include "protos/internal/shardctl_log.pb.h"
+#include "services/master/metadata/master_machine_database.h"
 #include "services/shardctl/core/log_schema.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/leader/control_fixture.h"

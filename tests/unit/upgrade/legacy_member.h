@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/base/check.h"
-#include "common/raft/member_folder.h"
+#include "common/raft/storage/member_folder.h"
 
 namespace ballast::testing {
 

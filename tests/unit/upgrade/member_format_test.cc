@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "absl/strings/str_format.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/upgrade/legacy_member.h"

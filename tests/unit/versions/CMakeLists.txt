@@ -4,5 +4,5 @@ ballast_test(versions_test LABEL unit
   DEPS master_maintenance test_support)
 if(BALLAST_GRPC)
   ballast_test(version_planners_test LABEL integration SOURCES expiry_clock_test.cc planners_test.cc undo_planners_test.cc
-    view_name_test.cc DEPS s3_endpoint)
+    view_name_test.cc DEPS s3)
 endif()

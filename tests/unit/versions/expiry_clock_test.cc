@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/expiry_clock.h"
+#include "catalog/buckets/expiry_clock.h"
 
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "common/security/wrong_clock.h"
-#include "common/types/downtime.h"
-#include "gateway/s3/model/expiry_planner.h"
+#include "catalog/objects/expiry_planner.h"
+#include "common/security/certificates.h"
+#include "common/types/cluster/downtime.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3 {

@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/types/history.h"
+#include "common/types/objects/history.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/replication_calls.h"
+#include "services/master/metadata/events/replication_calls.h"
 #include "tests/unit/versions/undo_fixture.h"
 
 // What the simulator of tests/sim/history_world.h does not reach.

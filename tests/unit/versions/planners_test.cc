@@ -3,10 +3,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/model/expiry_planner.h"
-#include "gateway/s3/model/object_lock.h"
-#include "gateway/s3/model/rewind_planner.h"
-#include "gateway/s3/model/xml.h"
+#include "catalog/documents/object_lock.h"
+#include "catalog/objects/expiry_planner.h"
+#include "catalog/objects/restore_planners.h"
+#include "catalog/protocol/xml.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/metadata/rule_table.h"
+#include "services/master/metadata/objects/rule_table.h"
 
 #include <map>
 #include <string>

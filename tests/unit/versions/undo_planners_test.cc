@@ -4,10 +4,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/model/last_deletion.h"
-#include "gateway/s3/model/rewind_planner.h"
-#include "gateway/s3/model/undelete_planner.h"
-#include "gateway/s3/model/undo_window.h"
+#include "catalog/buckets/deleted_buckets.h"
+#include "catalog/objects/restore_planners.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3 {

@@ -5,12 +5,12 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "common/types/history.h"
+#include "common/types/objects/history.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/history_calls.h"
-#include "services/master/metadata/image_records.h"
-#include "services/master/metadata/shard_rebase.h"
-#include "services/master/metadata/version_commands.h"
+#include "services/master/metadata/history/as_of_reads.h"
+#include "services/master/metadata/objects/version_commands.h"
+#include "services/master/metadata/shard/image_records.h"
+#include "services/master/metadata/shard/shard_rebase.h"
 #include "tests/support/hex_example.h"
 #include "tests/unit/versions/undo_fixture.h"
 

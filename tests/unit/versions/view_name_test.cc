@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/view_name.h"
+#include "catalog/buckets/views.h"
 
 #include <gtest/gtest.h>
 

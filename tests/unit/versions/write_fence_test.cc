@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/types/write_fence.h"
+#include "common/types/objects/write_fence.h"
 
 #include "absl/strings/escaping.h"
-#include "services/master/metadata/version_commands.h"
+#include "services/master/metadata/objects/version_commands.h"
 #include "tests/unit/versions/version_fixture.h"
 
 namespace ballast::master {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Messages in the JSON of the admin API, which differs from protobuf's (gateway/admin/message_json.cc)."""
+"""Messages in the JSON of the admin API, which differs from protobuf's (admin/message_json.cc)."""
 
 import base64
 from typing import Any

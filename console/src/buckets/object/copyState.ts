@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/** The wording of `ballast explain`. A test compares it with client/admin/status_words.cc. */
+/** The wording of `ballast explain`. A test compares it with client/health/findings.cc. */
 export const copyWordings: [standingPrefix: string, healthy: boolean, text: string][] = [
   ["counts, verified", true, "ok, verified"],
   ["counts, not verified", true, "ok"],

@@ -23,7 +23,7 @@ import { Quota } from "./Quota";
 import { VersioningSetting } from "./VersioningSetting";
 import { Website } from "./Website";
 
-/** Forms, by the names that gateway/s3/model/setting_table.cc gives their settings. */
+/** Forms, by the names that catalog/documents/setting_table.cc gives their settings. */
 type Column = Record<string, ReactNode>;
 
 function sectionsOf(bucket: string, adminApi: boolean): Record<string, Column[]> {

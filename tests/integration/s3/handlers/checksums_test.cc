@@ -3,7 +3,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "gateway/s3/body/checksum.h"
+#include "s3/body/checksum.h"
 #include "tests/integration/s3/handlers/handler_case.h"
 
 namespace ballast::harness {

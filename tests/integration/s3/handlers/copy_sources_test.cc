@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/copy_sources.h"
+#include "catalog/config/standby_role.h"
 
-#include "gateway/replication/source_reports.h"
+#include "replication/source_reports.h"
 #include "tests/integration/s3/handlers/handler_case.h"
 
 namespace ballast::harness {

@@ -3,11 +3,11 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
-#include "client/admin/records.h"
-#include "gateway/s3/api/options.h"
-#include "gateway/s3/model/auto_encryption.h"
-#include "gateway/s3/model/encryption_setting.h"
-#include "gateway/s3/model/key_ring_store.h"
+#include "catalog/documents/encryption_setting.h"
+#include "catalog/keys/auto_encryption.h"
+#include "catalog/keys/key_ring_store.h"
+#include "catalog/records/records.h"
+#include "s3/api/options.h"
 #include "tests/integration/s3/handlers/handler_case.h"
 
 namespace ballast::harness {

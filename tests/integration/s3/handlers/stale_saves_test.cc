@@ -14,8 +14,8 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
-#include "gateway/admin/contract.h"
-#include "gateway/s3/operations.h"
+#include "admin/contract.h"
+#include "s3/operations.h"
 #include "tests/integration/s3/handlers/handler_case.h"
 
 namespace ballast::harness {

@@ -8,9 +8,9 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
-#include "gateway/s3/model/destinations.h"
-#include "gateway/s3/model/webhooks.h"
-#include "gateway/s3/oidc/provider_store.h"
+#include "catalog/config/destinations.h"
+#include "catalog/config/webhooks.h"
+#include "s3/integrations/oidc/provider_store.h"
 #include "tests/harness/scaled.h"
 
 namespace ballast::harness {

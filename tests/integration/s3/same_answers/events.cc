@@ -9,15 +9,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
-#include "client/admin/sealing_keys.h"
-#include "gateway/admin/message_json.h"
-#include "gateway/s3/model/key_ring_store.h"
+#include "admin/message_json.h"
+#include "catalog/keys/key_ring_store.h"
+#include "catalog/records/sealing_keys.h"
+#include "importer/backup/restore.h"
+#include "importer/restore/bucket_walk.h"
+#include "importer/restore/new_store.h"
+#include "importer/s3/identity_import.h"
 #include "tests/integration/s3/same_answers/random_store.h"
 #include "tests/integration/s3/same_answers/raw_records.h"
-#include "tools/backup/restore.h"
-#include "tools/import/identity_import.h"
-#include "tools/import/restore/bucket_walk.h"
-#include "tools/import/restore/new_store.h"
 
 namespace ballast::harness {
 namespace {

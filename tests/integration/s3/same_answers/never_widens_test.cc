@@ -8,13 +8,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
-#include "gateway/s3/api/options.h"
-#include "node/start/provisioning.h"
+#include "importer/apply/provision.h"
+#include "programs/ballastd/start/start_settings.h"
+#include "s3/api/options.h"
 #include "tests/integration/s3/same_answers/answers.h"
 #include "tests/integration/s3/same_answers/events.h"
 #include "tests/integration/s3/same_answers/revocations.h"
 #include "tests/sim/seeds.h"
-#include "tools/apply/provision.h"
 
 namespace ballast::harness {
 namespace {

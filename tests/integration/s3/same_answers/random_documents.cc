@@ -2,8 +2,8 @@
 #include "tests/integration/s3/same_answers/random_documents.h"
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/model/tags.h"
-#include "gateway/s3/policy/policy.h"
+#include "catalog/documents/tags.h"
+#include "catalog/policy/policy.h"
 
 namespace ballast::harness {
 namespace {

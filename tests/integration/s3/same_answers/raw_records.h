@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "client/records/kinds.h"
+#include "catalog/records/envelope.h"
 #include "common/base/rng.h"
 #include "tests/integration/s3/store_harness.h"
 

@@ -6,7 +6,7 @@
 #include <iostream>
 #include <utility>
 
-#include "client/admin/records.h"
+#include "catalog/records/records.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "tests/integration/s3/same_answers/answers.h"

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copies from scripted sources, in virtual time.
-#include "services/chunkserver/control/chunk_copier.h"
+#include "services/chunkserver/control/copies/chunk_copier.h"
 
 #include "gtest/gtest.h"
-#include "services/chunkserver/control/copy_task.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/sim_scheduler.h"
 #include "tests/support/status_matchers.h"

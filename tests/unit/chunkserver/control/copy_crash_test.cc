@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copies whose target dies: at every step, by kill and by power loss.
 #include "gtest/gtest.h"
-#include "services/chunkserver/control/chunk_copier.h"
+#include "services/chunkserver/control/copies/chunk_copier.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/sim_scheduler.h"
 #include "tests/support/status_matchers.h"

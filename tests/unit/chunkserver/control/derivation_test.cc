@@ -2,7 +2,7 @@
 // Fragments that are computed from a stripe: StripeAssembler, and the copies that use it. In virtual time.
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "services/chunkserver/control/chunk_copier.h"
+#include "services/chunkserver/control/copies/chunk_copier.h"
 #include "services/chunkserver/core/command_queue.h"
 #include "tests/support/coded_chunk.h"
 #include "tests/support/status_matchers.h"

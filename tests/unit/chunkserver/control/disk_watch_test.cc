@@ -8,7 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "services/chunkserver/store/sealed_text.h"
+#include "services/chunkserver/store/server_identity.h"
 #include "tests/unit/chunkserver/control/heartbeater_fixture.h"
 
 namespace ballast::chunkserver {

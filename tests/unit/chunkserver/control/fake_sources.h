@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "common/base/check.h"
-#include "common/types/blocks.h"
-#include "services/chunkserver/control/chunk_source.h"
+#include "common/types/chunks/blocks.h"
+#include "services/chunkserver/control/copies/chunk_source.h"
 #include "tests/support/sim_scheduler.h"
 
 namespace ballast::chunkserver {

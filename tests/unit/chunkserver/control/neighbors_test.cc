@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/control/neighbors.h"
 
-#include "services/chunkserver/control/range_fetch.h"
+#include "services/chunkserver/control/copies/stripe_assembler.h"
 #include "tests/support/coded_chunk.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/chunkserver/control/fake_sources.h"

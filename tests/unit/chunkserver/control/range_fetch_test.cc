@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // A RangeFetch whose stream the test drives event by event.
-#include "services/chunkserver/control/range_fetch.h"
+#include "services/chunkserver/control/copies/stripe_assembler.h"
 
 #include <deque>
 #include <optional>
 
 #include "common/env/executor.h"
-#include "common/types/blocks.h"
+#include "common/types/chunks/blocks.h"
 #include "tests/support/coded_chunk.h"
 #include "tests/support/status_matchers.h"
 

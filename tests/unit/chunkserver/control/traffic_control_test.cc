@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Limits as copies and streams meet them, in virtual time.
-#include "services/chunkserver/control/traffic_control.h"
+#include "services/chunkserver/control/copies/traffic_control.h"
 
 #include <deque>
 #include <functional>
 
 #include "common/types/limits.h"
 #include "gtest/gtest.h"
-#include "services/chunkserver/control/gate_chain.h"
 #include "tests/support/sim_scheduler.h"
 
 namespace ballast::chunkserver {

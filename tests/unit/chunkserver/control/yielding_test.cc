@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Background copies while clients are delayed, in virtual time.
 #include "gtest/gtest.h"
-#include "services/chunkserver/control/traffic_control.h"
+#include "services/chunkserver/control/copies/traffic_control.h"
 #include "tests/support/sim_scheduler.h"
 
 namespace ballast::chunkserver {

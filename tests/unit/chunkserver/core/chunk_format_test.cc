@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/chunkserver/core/chunk_format.h"
+#include "services/chunkserver/core/chunk_index.h"
 
 #include <fstream>
 #include <sstream>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/chunkserver/core/foreground_monitor.h"
+#include "services/chunkserver/core/bandwidth_limiter.h"
 
 #include <algorithm>
 #include <functional>

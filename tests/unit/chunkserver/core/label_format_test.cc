@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/chunkserver/core/label_format.h"
+#include "services/chunkserver/core/container_format.h"
 
 #include "absl/strings/escaping.h"
 #include "gtest/gtest.h"

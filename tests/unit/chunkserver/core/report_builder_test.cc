@@ -8,7 +8,7 @@
 #include "common/routing/replica_digest.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "services/chunkserver/core/chunk_format.h"
+#include "services/chunkserver/core/chunk_index.h"
 
 namespace ballast::chunkserver {
 namespace {

@@ -4,8 +4,8 @@
 #include <thread>
 
 #include "gtest/gtest.h"
+#include "services/chunkserver/store/chunk_store_disk.h"
 #include "services/chunkserver/store/chunk_verification.h"
-#include "services/chunkserver/store/damaged_list.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/chunkserver/store/store_fixture.h"
 

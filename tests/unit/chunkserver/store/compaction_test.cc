@@ -9,7 +9,7 @@
 #include "common/base/log.h"
 #include "common/types/error.h"
 #include "services/chunkserver/control/compactor.h"
-#include "services/chunkserver/store/folder_audit.h"
+#include "services/chunkserver/store/recovery.h"
 #include "tests/harness/scaled.h"
 #include "tests/support/sim_scheduler.h"
 #include "tests/unit/chunkserver/store/packed_fixture.h"

@@ -5,8 +5,8 @@
 #include "absl/synchronization/notification.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/container_set.h"
-#include "services/chunkserver/store/folder_audit.h"
-#include "services/chunkserver/store/sealed_text.h"
+#include "services/chunkserver/store/recovery.h"
+#include "services/chunkserver/store/server_identity.h"
 #include "tests/unit/chunkserver/store/packed_fixture.h"
 
 namespace ballast::chunkserver {

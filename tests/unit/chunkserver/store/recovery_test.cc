@@ -15,7 +15,6 @@
 #include "common/env/executor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "services/chunkserver/store/folder_audit.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/chunkserver/store/store_fixture.h"
 

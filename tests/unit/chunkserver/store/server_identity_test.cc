@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "services/chunkserver/store/sealed_text.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/chunkserver/store/store_fixture.h"
 

@@ -7,10 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
-#include "common/env/held_files.h"
+#include "common/env/files/held_files.h"
 #include "services/chunkserver/core/seek_budget.h"
-#include "services/chunkserver/store/folder_audit.h"
-#include "services/chunkserver/store/sealed_text.h"
+#include "services/chunkserver/store/recovery.h"
+#include "services/chunkserver/store/server_identity.h"
 #include "tests/harness/scaled.h"
 #include "tests/support/hex_example.h"
 #include "tests/unit/chunkserver/store/packed_fixture.h"

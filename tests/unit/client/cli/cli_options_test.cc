@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/ballast/cli_options.h"
+#include "programs/ballast/cli_options.h"
 
 #include <stdlib.h>
 
@@ -11,7 +11,7 @@
 #include "common/base/byte_units.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tools/ballast/verbs.h"
+#include "programs/ballast/verbs.h"
 
 namespace ballast::client {
 namespace {

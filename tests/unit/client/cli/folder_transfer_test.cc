@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/ballast/objects/folder_transfer.h"
+#include "programs/ballast/objects/folder_transfer.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

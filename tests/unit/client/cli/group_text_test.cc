@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/ballast/output/group_text.h"
+#include "programs/ballast/output/group_text.h"
 
-#include "gateway/admin/command_json.h"
-#include "gateway/admin/views.h"
+#include "admin/command_json.h"
+#include "admin/views.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

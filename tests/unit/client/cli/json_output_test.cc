@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/ballast/output/json_output.h"
+#include "programs/ballast/output/json_output.h"
 
+#include "admin/command_json.h"
+#include "admin/message_json.h"
+#include "admin/views.h"
 #include "common/types/error.h"
-#include "gateway/admin/command_json.h"
-#include "gateway/admin/message_json.h"
-#include "gateway/admin/views.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The subcommand `protection`, and the updates of the settings that it makes.
-#include "client/admin/protection.h"
+#include "client/health/protection.h"
 
+#include "programs/ballast/cli_options.h"
+#include "programs/ballast/output/protection_text.h"
 #include "tests/support/message_text.h"
 #include "tests/support/status_matchers.h"
-#include "tools/ballast/cli_options.h"
-#include "tools/ballast/output/protection_text.h"
 
 namespace ballast::client {
 namespace {

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/ballast/output/status_summary.h"
+#include "programs/ballast/output/status_summary.h"
 
 #include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "client/admin/findings.h"
+#include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tools/ballast/output/status_details.h"
 
 namespace ballast::client {
 namespace {

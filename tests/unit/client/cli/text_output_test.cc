@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/ballast/output/text_output.h"
+#include "programs/ballast/output/text_output.h"
 
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tools/ballast/output/repair_text.h"
+#include "programs/ballast/output/status_summary.h"
 
 namespace ballast::client {
 namespace {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/admin/key_findings.h"
+#include "catalog/identity/key_findings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/admin/redundancy_rules.h"
+#include "client/health/redundancy_rules.h"
 #include "common/security/crypto.h"
 
 namespace ballast::client {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/admin/machines.h"
+#include "client/admin/disk_states.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/admin/disk_states.h"
-#include "client/admin/findings.h"
-#include "client/admin/redundancy_rules.h"
-#include "gateway/admin/methods/server_lookup.h"
+#include "admin/methods/cluster/servers.h"
+#include "client/health/findings.h"
+#include "client/health/redundancy_rules.h"
 #include "gmock/gmock.h"
 #include "tests/unit/client/redundancy/joined_status.h"
 

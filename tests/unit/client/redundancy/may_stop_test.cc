@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/admin/may_stop.h"
+#include "client/health/may_stop.h"
 
 #include <algorithm>
 #include <set>
 
-#include "client/admin/readiness_gate.h"
 #include "gmock/gmock.h"
 #include "tests/unit/client/redundancy/joined_status.h"
 

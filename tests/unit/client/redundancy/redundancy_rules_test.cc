@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/admin/redundancy_rules.h"
+#include "client/health/redundancy_rules.h"
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"
-#include "client/admin/status_words.h"
+#include "client/health/findings.h"
+#include "common/types/chunks/stripe.h"
+#include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
-#include "common/types/metadata_disks.h"
-#include "common/types/parity_search.h"
 #include "gmock/gmock.h"
 
 namespace ballast::client {

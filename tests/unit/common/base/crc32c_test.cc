@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 
 #include <cstdint>
 #include <string>

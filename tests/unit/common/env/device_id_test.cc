@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/device_id.h"
+#include "common/env/files/device_id.h"
 
 #include <sys/sysmacros.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/disk_reserve.h"
+#include "common/env/files/disk_reserve.h"
 
 #include <unistd.h>
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/env/file_system.h"
+#include "common/env/files/file_system.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"

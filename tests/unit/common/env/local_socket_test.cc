@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/local_socket.h"
+#include "common/env/sockets/local_socket.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -5,7 +5,7 @@
 
 #include "common/base/byte_units.h"
 #include "common/env/process_memory.h"
-#include "common/rpc/receive_quotas.h"
+#include "common/rpc/rpc_limits.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

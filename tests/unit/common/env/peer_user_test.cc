@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/peer_user.h"
+#include "common/env/sockets/peer_user.h"
 
 #include <arpa/inet.h>
 #include <poll.h>

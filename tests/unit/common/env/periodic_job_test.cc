@@ -3,7 +3,6 @@
 
 #include "absl/synchronization/notification.h"
 #include "common/env/clock.h"
-#include "common/env/job_health.h"
 #include "gmock/gmock.h"
 
 namespace ballast {

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "common/base/byte_units.h"
-#include "common/env/file_system.h"
+#include "common/env/files/file_system.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"
 

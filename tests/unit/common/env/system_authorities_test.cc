@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/system_authorities.h"
+#include "common/env/files/system_authorities.h"
 
 #include <unistd.h>
 

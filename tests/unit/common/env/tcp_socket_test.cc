@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/tcp_socket.h"
+#include "common/env/sockets/tcp_socket.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/usable_memory.h"
+#include "common/env/process_memory.h"
 
 #include <unistd.h>
 

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "absl/synchronization/notification.h"
-#include "common/env/run_and_wait.h"
+#include "common/env/executor.h"
 
 namespace ballast::metrics {
 namespace {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The pure parts of the mirror.
 #include "common/base/byte_units.h"
-#include "common/mirror/lineage.h"
-#include "common/mirror/placement.h"
-#include "common/mirror/verdict.h"
+#include "common/mirror/disk_set.h"
+#include "common/mirror/mirrored_file_system.h"
+#include "common/mirror/record.h"
 #include "gtest/gtest.h"
 #include "tests/support/hex_example.h"
 

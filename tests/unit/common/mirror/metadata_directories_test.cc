@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/mirror/metadata_directories.h"
 
-#include "common/mirror/restore_advice.h"
+#include "common/mirror/layout.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

@@ -4,10 +4,10 @@
 #include <thread>
 
 #include "absl/synchronization/notification.h"
-#include "common/mirror/segment_merge.h"
-#include "common/mirror/timed_file_system.h"
+#include "common/mirror/copy_check.h"
+#include "common/mirror/mirrored_file_system.h"
 #include "common/mirror/tree_copy.h"
-#include "common/raft/wire_bytes.h"
+#include "common/raft/storage/wire_bytes.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

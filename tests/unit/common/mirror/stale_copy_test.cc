@@ -4,9 +4,9 @@
 
 #include "absl/strings/match.h"
 #include "common/base/byte_units.h"
-#include "common/mirror/copy_replacement.h"
-#include "common/mirror/restore_advice.h"
-#include "common/mirror/stale_start.h"
+#include "common/mirror/layout.h"
+#include "common/mirror/mirror_open.h"
+#include "common/mirror/tree_copy.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/craft_shim.h"
+#include "common/raft/log/craft_shim.h"
 
 #include <cstring>
 #include <memory>

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/base/log.h"
-#include "common/raft/raft_log.h"
+#include "common/raft/log/raft_log.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/set_machine.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/growth_rule.h"
+#include "common/raft/storage/raft_disk.h"
 
 #include "gtest/gtest.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/member_folder.h"
+#include "common/raft/storage/member_folder.h"
 
 #include <string>
 

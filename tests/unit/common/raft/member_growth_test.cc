@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/member_growth.h"
+#include "common/raft/rpc/member_growth.h"
 
 #include <memory>
 #include <string>
@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
-#include "common/raft/member_log.h"
+#include "common/raft/log/member_log.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"

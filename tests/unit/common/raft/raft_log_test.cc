@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A group of one voter: what an embedded cluster runs on. Groups of more are in tests/sim.
-#include "common/raft/raft_log.h"
+#include "common/raft/log/raft_log.h"
 
 #include <unistd.h>
 
@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "common/base/log.h"
-#include "common/raft/loopback_transport.h"
+#include "common/raft/rpc/member_growth.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/set_machine.h"

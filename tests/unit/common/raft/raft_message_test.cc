@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/raft_message.h"
+#include "common/raft/log/raft_message.h"
 
 #include <memory>
 #include <string>

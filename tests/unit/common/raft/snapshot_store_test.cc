@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/snapshot_store.h"
+#include "common/raft/storage/snapshot_store.h"
 
 #include <sys/mman.h>
 

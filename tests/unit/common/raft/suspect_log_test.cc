@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/suspect_log.h"
+#include "common/raft/storage/stored_log.h"
 
 #include "gtest/gtest.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/voter_entry.h"
+#include "common/raft/storage/voter_entry.h"
 
 #include <string>
 

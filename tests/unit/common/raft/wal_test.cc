@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/wal.h"
+#include "common/raft/storage/wal.h"
 
 #include <memory>
 #include <string>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/write_reports.h"
+#include "common/raft/log/raft_log.h"
 
 #include "gtest/gtest.h"
 

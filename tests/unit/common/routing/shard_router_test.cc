@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "gtest/gtest.h"
 
 namespace ballast {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/rpc/address_lookups.h"
+#include "common/rpc/peers/address_lookups.h"
 
 #include <atomic>
 #include <memory>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/rpc/connection_table.h"
+#include "common/rpc/server/port_listener.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/rpc/direct_call.h"
+#include "common/rpc/server/direct_call.h"
 
 #include <optional>
 #include <thread>
 #include <utility>
 
-#include "common/rpc/unary_answer.h"
 #include "common/types/error.h"
 #include "gtest/gtest.h"
 #include "protos/master_service.pb.h"

@@ -12,7 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
-#include "common/rpc/bulk_channel.h"
+#include "common/rpc/bulk/bulk_channel.h"
 #include "common/rpc/channel_pool.h"
 #include "gtest/gtest.h"
 

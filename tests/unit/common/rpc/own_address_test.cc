@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/rpc/own_address.h"
+#include "common/rpc/server/own_address.h"
 
 #include <memory>
 #include <string>
@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/env/tcp_socket.h"
+#include "common/env/sockets/tcp_socket.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/network_namespace.h"

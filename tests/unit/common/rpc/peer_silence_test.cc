@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/rpc/peer_silence.h"
+#include "common/rpc/peers/patience.h"
 
 #include <gtest/gtest.h>
-
-#include "common/rpc/patience.h"
 
 namespace ballast {
 namespace {

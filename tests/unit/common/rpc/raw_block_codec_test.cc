@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/rpc/raw_block_codec.h"
+#include "common/rpc/bulk/raw_block_codec.h"
 
 #include <google/protobuf/unknown_field_set.h>
 

@@ -2,7 +2,7 @@
 #include "common/rpc/status_bridge.h"
 
 #include "common/types/error.h"
-#include "common/types/key.h"
+#include "common/types/objects/key.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"
 

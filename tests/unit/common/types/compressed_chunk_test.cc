@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/types/compressed_chunk.h"
+#include "common/types/chunks/compressed_chunk.h"
 
 #include <cstring>
 #include <string>

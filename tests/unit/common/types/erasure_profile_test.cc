@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/types/erasure_profile.h"
+#include "common/types/chunks/erasure_profile.h"
 
 #include "absl/algorithm/container.h"
-#include "common/base/crc32c.h"
-#include "common/types/stripe.h"
+#include "common/base/crc.h"
+#include "common/types/chunks/stripe.h"
 #include "tests/support/coded_chunk.h"
 #include "tests/support/status_matchers.h"
 

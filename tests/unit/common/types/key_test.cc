@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/types/key.h"
+#include "common/types/objects/key.h"
 
 #include <cstdint>
 #include <string>

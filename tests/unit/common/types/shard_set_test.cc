@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/types/shard_set.h"
+#include "common/types/cluster/shard_config.h"
 
 #include "gtest/gtest.h"
 

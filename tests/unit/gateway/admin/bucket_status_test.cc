@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/admin/methods/bucket_status.h"
+#include "admin/methods/buckets/bucket_status.h"
 
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "admin/methods/call.h"
+#include "catalog/buckets/buckets.h"
+#include "catalog/buckets/views.h"
+#include "catalog/documents/replication_rules.h"
 #include "client/public/cancellation.h"
 #include "client/public/source.h"
 #include "common/base/check.h"
-#include "gateway/admin/methods/call.h"
-#include "gateway/s3/model/buckets.h"
-#include "gateway/s3/model/replication_rules.h"
-#include "gateway/s3/model/snapshots.h"
 #include "gtest/gtest.h"
 #include "protos/history.pb.h"
 #include "protos/replication.pb.h"

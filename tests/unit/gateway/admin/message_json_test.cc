@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/admin/message_json.h"
+#include "admin/message_json.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/admin/space_report.h"
+#include "admin/reports/cluster_reports.h"
 
 #include <cstdint>
 #include <string>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/embedded/adopted_chunks.h"
+#include "gateway/embedded/adopted_chunks.h"
 
 #include <vector>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/embedded/config_history.h"
+#include "gateway/embedded/config_history.h"
 
 #include <limits>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/embedded/reported_usage.h"
+#include "gateway/embedded/reported_usage.h"
 
 #include "common/base/byte_units.h"
 #include "gmock/gmock.h"

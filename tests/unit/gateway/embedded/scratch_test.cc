@@ -10,8 +10,7 @@
 #include <string>
 
 #include "common/base/byte_units.h"
-#include "gateway/json/embedded/scratch_folder.h"
-#include "gateway/json/embedded/unsynced_file_system.h"
+#include "gateway/embedded/scratch_folder.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/protocol/bad_input_log.h"
+#include "gateway/protocol/message_reader.h"
 
 #include <string>
 #include <vector>

@@ -10,9 +10,9 @@
 #include "absl/strings/strip.h"
 #include "common/base/rng.h"
 #include "common/env/clock.h"
-#include "gateway/json/protocol/dispatcher.h"
-#include "gateway/json/protocol/message_reader.h"
-#include "gateway/json/protocol/request.h"
+#include "gateway/protocol/dispatcher.h"
+#include "gateway/protocol/message_reader.h"
+#include "gateway/protocol/request.h"
 #include "tests/unit/gateway/fake_backend.h"
 
 namespace ballast::gateway {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/protocol/dispatcher.h"
+#include "gateway/protocol/dispatcher.h"
 
 #include <string>
 #include <vector>

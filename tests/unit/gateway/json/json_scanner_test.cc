@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/protocol/json_scanner.h"
+#include "gateway/protocol/json_scanner.h"
 
 #include <string>
 #include <vector>
 
 #include "common/base/rng.h"
-#include "gateway/json/protocol/json_value.h"
+#include "gateway/protocol/json_value.h"
 #include "gtest/gtest.h"
 
 namespace ballast::gateway {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/protocol/json_value.h"
+#include "gateway/protocol/json_value.h"
 
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "common/types/key.h"
+#include "common/types/objects/key.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/protocol/message_queue.h"
+#include "gateway/protocol/dispatcher.h"
 
 #include <string>
 #include <thread>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/protocol/message_reader.h"
+#include "gateway/protocol/message_reader.h"
 
 #include <algorithm>
 #include <string>

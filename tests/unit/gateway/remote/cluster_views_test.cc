@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/remote/cluster_views.h"
+#include "gateway/remote/cluster_views.h"
 
 #include <string>
 

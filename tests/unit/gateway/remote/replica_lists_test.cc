@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/remote/replica_lists.h"
+#include "gateway/remote/cluster_views.h"
 
 #include <vector>
 
 #include "common/base/uuid.h"
-#include "gateway/json/remote/server_id.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

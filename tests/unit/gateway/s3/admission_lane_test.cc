@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
+#include "admin/objects/services.h"
 #include "common/base/rng.h"
-#include "gateway/rpc/call_shares.h"
-#include "gateway/s3/admission/core/lane.h"
+#include "s3/admission/core/lane.h"
 
 namespace ballast::s3 {
 namespace {

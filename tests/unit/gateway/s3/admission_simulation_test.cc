@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/base/rng.h"
-#include "gateway/s3/admission/core/lane.h"
+#include "s3/admission/core/lane.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The expected signatures are those of AWS's documentation, or were made with Python's hmac.
-#include "gateway/s3/auth/authenticator.h"
+#include "s3/auth/authenticator.h"
 
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/http/s3_error.h"
+#include "catalog/protocol/s3_error.h"
 #include "tests/unit/gateway/s3/wire_request.h"
 
 namespace ballast::s3 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/body/checksum.h"
+#include "s3/body/checksum.h"
 
 #include <openssl/evp.h>
 
@@ -8,9 +8,8 @@
 
 #include "absl/strings/escaping.h"
 #include "common/base/rng.h"
-#include "gateway/s3/body/background_hasher.h"
-#include "gateway/s3/body/md5.h"
 #include "gtest/gtest.h"
+#include "s3/body/md5.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/policy/clients.h"
+#include "catalog/policy/clients.h"
 
 #include <string>
 #include <vector>
@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/rng.h"
-#include "gateway/s3/http/forwarded.h"
 #include "gtest/gtest.h"
+#include "s3/http/forwarded.h"
 
 namespace ballast::s3::iam {
 namespace {

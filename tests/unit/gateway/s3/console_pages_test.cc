@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
 
-#include "gateway/console/pages.h"
+#include "admin/console/console.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

@@ -3,13 +3,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/console/login_limiter.h"
-#include "gateway/console/login_table.h"
-#include "gateway/console/share_link.h"
-#include "gateway/s3/http/s3_error.h"
-#include "gateway/s3/observe/traffic_history.h"
+#include "admin/console/login_table.h"
+#include "admin/console/logins.h"
+#include "admin/console/object_headers.h"
+#include "catalog/protocol/s3_error.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "s3/observe/request_metrics.h"
 
 namespace ballast::s3::console {
 namespace {

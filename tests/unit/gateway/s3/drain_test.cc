@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/http/drain.h"
+#include "s3/http/drain.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "gateway/s3/http/connection_table.h"
+#include "s3/http/server.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/policy/evaluator.h"
+#include "catalog/policy/evaluator.h"
 
 #include <string>
 

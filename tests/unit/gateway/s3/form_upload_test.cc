@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/body/form_upload.h"
+#include "s3/body/form_upload.h"
 
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "gateway/s3/http/s3_error.h"
+#include "catalog/protocol/s3_error.h"
 #include "tests/unit/gateway/s3/wire_request.h"
 
 namespace ballast::s3 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/crypto/frames.h"
+#include "catalog/keys/frames.h"
 
 #include <algorithm>
 #include <string>

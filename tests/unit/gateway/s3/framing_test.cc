@@ -4,10 +4,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "gateway/s3/http/chunked_reader.h"
-#include "gateway/s3/http/request_head.h"
-#include "gateway/s3/http/response.h"
-#include "gateway/s3/http/s3_error.h"
+#include "catalog/protocol/response.h"
+#include "catalog/protocol/s3_error.h"
+#include "s3/http/message_body.h"
+#include "s3/http/request_head.h"
 #include "tests/unit/gateway/s3/wire_request.h"
 
 namespace ballast::s3 {

@@ -7,10 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
-#include "gateway/transfer/etags.h"
-#include "gateway/transfer/listing_page.h"
-#include "gateway/transfer/setting_documents.h"
-#include "tools/import/selection.h"
+#include "importer/s3/selection.h"
+#include "replication/transfer/etags.h"
+#include "replication/transfer/listing_page.h"
+#include "replication/transfer/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -5,7 +5,7 @@
 #include <random>
 #include <string>
 
-#include "gateway/transfer/key_plan.h"
+#include "replication/transfer/key_plan.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/crypto/key_ring.h"
+#include "catalog/keys/key_ring.h"
 
 #include <string>
 
 #include "absl/strings/match.h"
+#include "catalog/keys/envelope.h"
 #include "common/types/limits.h"
-#include "gateway/s3/crypto/envelope.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3::crypto {

@@ -2,8 +2,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/policy/account_ids.h"
-#include "gateway/s3/policy/evaluator.h"
+#include "catalog/policy/evaluator.h"
+#include "catalog/policy/grants.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3::iam {

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/object_facts.h"
+#include "catalog/objects/object_facts.h"
 
 #include <numeric>
 
 #include "absl/strings/str_cat.h"
+#include "catalog/documents/cors.h"
+#include "catalog/protocol/errors.h"
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
-#include "gateway/s3/lifecycle.h"
-#include "gateway/s3/model/cors.h"
-#include "gateway/s3/model/errors.h"
 #include "gtest/gtest.h"
+#include "s3/lifecycle.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/operations.h"
+#include "s3/operations.h"
 
 #include <set>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/model/lifecycle_rules.h"
-#include "gateway/s3/model/object_facts.h"
+#include "catalog/documents/lifecycle_rules.h"
+#include "catalog/objects/object_facts.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3 {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Expected checksums and signatures were made with Python's hashlib, zlib and hmac.
-#include "gateway/s3/body/payload.h"
+#include "s3/body/payload.h"
 
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "gateway/s3/auth/signature_v4.h"
-#include "gateway/s3/http/s3_error.h"
+#include "catalog/protocol/s3_error.h"
+#include "s3/auth/signature_v4.h"
 #include "tests/unit/gateway/s3/wire_request.h"
 
 namespace ballast::s3 {

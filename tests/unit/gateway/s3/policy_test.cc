@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/policy/policy.h"
+#include "catalog/policy/policy.h"
 
 #include <string>
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/admission/rate_limiter.h"
+#include "s3/admission/rate_limiter.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <deque>
 
-#include "gateway/s3/http/s3_error.h"
+#include "catalog/protocol/s3_error.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/observe/request_lines.h"
+#include "s3/observe/request_lines.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,8 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/observe/trace_filter.h"
-#include "gateway/s3/observe/trace_output.h"
+#include "s3/observe/tracer.h"
 
 namespace ballast::s3 {
 namespace {

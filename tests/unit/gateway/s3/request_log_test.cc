@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/observe/request_log.h"
+#include "s3/observe/request_log.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -17,8 +17,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "gateway/s3/observe/line_queue.h"
-#include "gateway/s3/observe/log_file.h"
+#include "s3/observe/line_queue.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/observe/request_metrics.h"
+#include "s3/observe/request_metrics.h"
 
 #include <gmock/gmock.h>
 
 #include <thread>
 
-#include "common/metrics/exposition.h"
+#include "common/metrics/samples.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The server over real sockets, with a handler that does what the path says.
-#include "gateway/s3/http/server.h"
+#include "s3/http/server.h"
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -16,9 +16,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
-#include "gateway/s3/http/connection_memory.h"
-#include "gateway/s3/http/s3_error.h"
-#include "gateway/s3/http/socket_budget.h"
+#include "catalog/protocol/s3_error.h"
+#include "s3/http/connection_limits.h"
 #include "tests/unit/gateway/s3/wire_request.h"
 
 namespace ballast::s3 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/auth/sessions.h"
+#include "s3/auth/sessions.h"
 
 #include "gtest/gtest.h"
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/model/target.h"
+#include "catalog/protocol/target.h"
 
 #include <gtest/gtest.h>
 
-#include "gateway/s3/http/s3_error.h"
+#include "catalog/protocol/s3_error.h"
 
 namespace ballast::s3 {
 namespace {

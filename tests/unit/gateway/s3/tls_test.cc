@@ -14,7 +14,7 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/http/server.h"
+#include "s3/http/server.h"
 #include "tests/unit/gateway/s3/wire_request.h"
 
 namespace ballast::s3 {

@@ -2,12 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/match.h"
-#include "gateway/s3/crypto/key_ring.h"
-#include "gateway/s3/vault/gate.h"
-#include "gateway/s3/vault/keys.h"
-#include "gateway/s3/vault/lease.h"
-#include "gateway/s3/vault/reply.h"
-#include "gateway/s3/vault/settings.h"
+#include "catalog/keys/key_ring.h"
+#include "catalog/keys/vault/keys.h"
+#include "catalog/keys/vault/settings.h"
+#include "catalog/keys/vault/transit.h"
 
 namespace ballast::s3::vault {
 namespace {

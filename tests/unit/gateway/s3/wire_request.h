@@ -11,11 +11,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "catalog/protocol/request.h"
 #include "common/base/check.h"
-#include "gateway/s3/http/body_reader.h"
-#include "gateway/s3/http/message_body.h"
-#include "gateway/s3/http/request.h"
-#include "gateway/s3/http/request_head.h"
+#include "s3/http/message_body.h"
+#include "s3/http/request_head.h"
 
 namespace ballast::s3 {
 

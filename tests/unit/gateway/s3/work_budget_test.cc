@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/policy/work_budget.h"
+#include "catalog/policy/pattern.h"
 
 #include <string>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "gateway/s3/policy/evaluator.h"
+#include "catalog/policy/evaluator.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3::iam {

@@ -3,9 +3,9 @@
 #include <string>
 
 #include "absl/synchronization/notification.h"
-#include "common/env/run_and_wait.h"
-#include "common/raft/loopback_transport.h"
-#include "common/raft/raft_log.h"
+#include "common/env/executor.h"
+#include "common/raft/log/raft_log.h"
+#include "common/raft/rpc/member_growth.h"
 #include "common/store/rocks_store.h"
 #include "gtest/gtest.h"
 #include "tests/harness/scaled.h"

@@ -9,7 +9,7 @@
 #include "common/store/rocks_store.h"
 #include "common/store/table_directory.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/auxiliary_table.h"
+#include "services/master/metadata/database/auxiliary_table.h"
 #include "tests/support/mem_file_system.h"
 
 namespace ballast::master {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/fleet/protection_policy.h"
+#include "services/master/fleet/write_safety.h"
 
 #include "absl/strings/str_join.h"
 #include "gtest/gtest.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/leader/batch_call.h"
+#include "services/master/leader/objects/batch_call.h"
 
 #include <optional>
 #include <string>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/leader/chunk_locations.h"
+#include "services/master/leader/objects/chunk_locations.h"
 
-#include "common/types/stripe.h"
-#include "common/types/view_handle.h"
+#include "common/types/chunks/stripe.h"
+#include "common/types/objects/buckets.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/bundle_table.h"
+#include "services/master/metadata/chunks/bundle_table.h"
 #include "tests/unit/master/leader/fake_placement_view.h"
 
 namespace ballast::master {

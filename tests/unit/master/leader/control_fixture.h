@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "gtest/gtest.h"
 #include "services/master/leader/proposer.h"
 #include "tests/support/local_log.h"

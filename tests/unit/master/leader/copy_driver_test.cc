@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "gmock/gmock.h"
-#include "services/master/leader/move_call.h"
+#include "services/master/leader/repair/copy_driver.h"
 #include "tests/unit/master/leader/heartbeat_world.h"
 
 namespace ballast::master {

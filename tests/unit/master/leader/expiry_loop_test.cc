@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/leader/expiry_loop.h"
+#include "services/master/leader/history/expiry_loop.h"
 
 #include <optional>
 #include <set>
@@ -7,8 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "services/master/leader/clock_loop.h"
-#include "services/master/leader/shorten_grace.h"
+#include "services/master/leader/history/history_loop.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/leader/control_fixture.h"
 

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/types/error.h"
-#include "services/master/leader/placement_view.h"
+#include "services/master/leader/objects/placement_view.h"
 
 namespace ballast::master {
 

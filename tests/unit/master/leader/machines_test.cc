@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
-#include "common/types/server_place.h"
+#include "common/types/cluster/server_place.h"
 #include "gmock/gmock.h"
 #include "tests/unit/master/leader/healing_fixture.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <utility>
 
-#include "services/master/maintenance/evacuation.h"
+#include "services/master/maintenance/balance/evacuation.h"
 #include "tests/unit/master/leader/heartbeat_world.h"
 
 namespace ballast::master {

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "common/types/bundle.h"
-#include "common/types/parity_search.h"
+#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
 #include "tests/unit/master/leader/stripe_world.h"
 
 namespace ballast::master {

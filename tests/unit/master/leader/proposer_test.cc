@@ -7,7 +7,6 @@
 #include "common/types/limits.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "services/master/leader/propose_all.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/leader/control_fixture.h"
 

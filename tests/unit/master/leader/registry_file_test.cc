@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/leader/registry_file.h"
+#include "services/master/leader/member.h"
 
 #include "gtest/gtest.h"
 #include "tests/support/hex_example.h"

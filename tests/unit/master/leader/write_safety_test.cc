@@ -2,11 +2,10 @@
 #include "services/master/fleet/write_safety.h"
 
 #include "absl/algorithm/container.h"
-#include "common/types/server_place.h"
+#include "common/types/cluster/server_place.h"
 #include "gmock/gmock.h"
-#include "services/master/fleet/write_replicas.h"
-#include "services/master/leader/replica_check.h"
-#include "services/master/leader/write_replies.h"
+#include "services/master/leader/objects/batch_call.h"
+#include "services/master/leader/objects/write_replies.h"
 #include "tests/unit/master/leader/healing_fixture.h"
 
 namespace ballast::master {

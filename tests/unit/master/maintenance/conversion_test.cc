@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/maintenance/conversion.h"
+#include "services/master/maintenance/erasure/conversion.h"
 
 #include <functional>
 #include <map>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/maintenance/copy_lanes.h"
+#include "services/master/maintenance/repair/copy_scheduler.h"
 
 #include <deque>
 #include <utility>

@@ -8,7 +8,7 @@
 #include "common/base/rng.h"
 #include "common/types/error.h"
 #include "gtest/gtest.h"
-#include "services/master/maintenance/copy_scheduler.h"
+#include "services/master/maintenance/repair/copy_scheduler.h"
 #include "tests/unit/master/maintenance/fake_copy_view.h"
 
 namespace ballast::master {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Every row of "A copy" in docs/internals/protocols/moves.md.
-#include "services/master/maintenance/copy_scheduler.h"
+#include "services/master/maintenance/repair/copy_scheduler.h"
 
 #include <functional>
 #include <map>

@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "services/master/maintenance/copy_view.h"
+#include "services/master/maintenance/repair/copy_task.h"
 
 namespace ballast::master {
 

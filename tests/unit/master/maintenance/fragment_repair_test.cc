@@ -3,9 +3,9 @@
 #include <map>
 #include <set>
 
-#include "services/master/maintenance/copy_scheduler.h"
-#include "services/master/maintenance/move_chooser.h"
-#include "services/master/maintenance/repair_planner.h"
+#include "services/master/maintenance/balance/rebalance_episode.h"
+#include "services/master/maintenance/repair/copy_scheduler.h"
+#include "services/master/maintenance/repair/repair_planner.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/maintenance/fake_copy_view.h"
 #include "tests/unit/master/maintenance/planner_cluster.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/maintenance/loss_breaker.h"
+#include "services/master/maintenance/repair/repair_queue.h"
 
 #include "gtest/gtest.h"
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/maintenance/move_chooser.h"
+#include "services/master/maintenance/balance/rebalance_episode.h"
 
 #include <algorithm>
 #include <cmath>
 
 #include "common/base/byte_units.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/heat.h"
+#include "services/master/metadata/chunks/heat.h"
 #include "tests/harness/scaled.h"
 #include "tests/unit/master/maintenance/planner_cluster.h"
 

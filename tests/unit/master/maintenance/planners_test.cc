@@ -5,8 +5,7 @@
 #include <set>
 
 #include "gtest/gtest.h"
-#include "services/master/fleet/read_order.h"
-#include "services/master/maintenance/garbage_planner.h"
+#include "services/master/fleet/placement.h"
 #include "services/master/maintenance/location_planner.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/fake_catalog.h"

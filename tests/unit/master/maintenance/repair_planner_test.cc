@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/maintenance/repair_planner.h"
+#include "services/master/maintenance/repair/repair_planner.h"
 
 #include "common/base/byte_units.h"
 #include "gtest/gtest.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/maintenance/repair_queue.h"
+#include "services/master/maintenance/repair/repair_queue.h"
 
 #include <map>
 #include <set>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/maintenance/stripe_search.h"
+#include "services/master/maintenance/erasure/stripe_search.h"
 
-#include "common/types/stripe.h"
+#include "common/types/chunks/stripe.h"
 #include "gtest/gtest.h"
 #include "services/master/migrations/unlabelled_stripes.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Every row of "A trim" in docs/internals/protocols/moves.md.
-#include "services/master/maintenance/trim_planner.h"
+#include "services/master/maintenance/repair/trim_planner.h"
 
 #include <algorithm>
 #include <functional>

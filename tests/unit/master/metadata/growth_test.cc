@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/metadata/growth.h"
+#include "services/master/metadata/results.h"
 
 #include <string>
 #include <vector>

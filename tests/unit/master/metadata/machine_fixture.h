@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
+#include "common/base/crc.h"
 #include "common/routing/shard_router.h"
 #include "gmock/gmock.h"
 #include "services/master/metadata/master_machine.h"

@@ -7,7 +7,7 @@
 
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/image_records.h"
+#include "services/master/metadata/shard/image_records.h"
 #include "tests/harness/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/machine_fixture.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/metadata/session_table.h"
+#include "services/master/metadata/shard/session_table.h"
 
 #include <vector>
 

@@ -3,11 +3,11 @@
 #include <functional>
 
 #include "absl/strings/escaping.h"
-#include "common/types/bundle.h"
-#include "services/master/metadata/bundle_codec.h"
-#include "services/master/metadata/image_records.h"
+#include "common/types/chunks/bundle.h"
+#include "services/master/metadata/chunks/bundle_table.h"
 #include "services/master/metadata/requests.h"
-#include "services/master/metadata/shard_rebase.h"
+#include "services/master/metadata/shard/image_records.h"
+#include "services/master/metadata/shard/shard_rebase.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/stripe_commands.h"
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "common/base/crc32c.h"
-#include "services/master/metadata/stripe_codec.h"
+#include "common/base/crc.h"
+#include "services/master/metadata/chunks/stripe_table.h"
 #include "tests/support/coded_chunk.h"
 #include "tests/unit/master/metadata/machine_fixture.h"
 

@@ -9,9 +9,9 @@
 
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/chunk_table.h"
-#include "services/master/metadata/heat.h"
-#include "services/master/metadata/packed_map.h"
+#include "services/master/metadata/chunks/chunk_table.h"
+#include "services/master/metadata/chunks/heat.h"
+#include "services/master/metadata/chunks/packed_map.h"
 #include "tests/harness/scaled.h"
 
 namespace ballast::master {

@@ -2,8 +2,8 @@
 // Erasure-coded chunks in a shard: sealing, conversion, garbage and images.
 #include <functional>
 
-#include "services/master/metadata/image_records.h"
 #include "services/master/metadata/requests.h"
+#include "services/master/metadata/shard/image_records.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/stripe_commands.h"
 

@@ -8,9 +8,9 @@
 #include "common/base/rng.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/chunk_table.h"
-#include "services/master/metadata/object_table.h"
-#include "services/master/metadata/runs.h"
+#include "services/master/metadata/chunks/chunk_table.h"
+#include "services/master/metadata/chunks/runs.h"
+#include "services/master/metadata/objects/object_table.h"
 #include "tests/harness/scaled.h"
 #include "tests/support/heap_bytes.h"
 

@@ -6,7 +6,7 @@
 #include "common/types/limits.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/image_records.h"
+#include "services/master/metadata/shard/image_records.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/machine_fixture.h"
 

@@ -2,10 +2,10 @@
 // How a leader judges and repairs the pieces of a bundle.
 #include <set>
 
-#include "common/types/bundle.h"
+#include "common/types/chunks/bundle.h"
 #include "common/types/error.h"
-#include "services/master/maintenance/copy_census.h"
-#include "services/master/maintenance/removal_check.h"
+#include "services/master/maintenance/balance/removal_check.h"
+#include "services/master/maintenance/repair/copy_census.h"
 #include "tests/unit/master/redundancy/object_world.h"
 
 namespace ballast::master {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/maintenance/copy_census.h"
+#include "services/master/maintenance/repair/copy_census.h"
 
-#include "services/master/maintenance/removal_check.h"
+#include "services/master/maintenance/balance/removal_check.h"
 #include "tests/unit/master/redundancy/object_world.h"
 
 namespace ballast::master {

@@ -4,7 +4,7 @@
 #include <map>
 #include <optional>
 
-#include "common/raft/state_export.h"
+#include "common/raft/rpc/log_backup.h"
 #include "common/store/rocks_store.h"
 #include "common/store/table_directory.h"
 #include "tests/support/mem_file_system.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the removal of servers waits for, and what it gives up.
-#include "services/master/maintenance/removal_check.h"
+#include "services/master/maintenance/balance/removal_check.h"
 
 #include <algorithm>
 #include <set>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // How many losses a stripe is said to survive.
 #include "common/types/error.h"
-#include "services/master/maintenance/copy_census.h"
-#include "services/master/maintenance/removal_check.h"
+#include "services/master/maintenance/balance/removal_check.h"
+#include "services/master/maintenance/repair/copy_census.h"
 #include "tests/unit/master/leader/stripe_world.h"
 
 namespace ballast::master {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/shardctl/core/assignment.h"
+#include "services/shardctl/core/config_table.h"
 
 #include <algorithm>
 #include <cstdlib>

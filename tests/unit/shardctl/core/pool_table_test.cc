@@ -11,7 +11,6 @@
 #include "gtest/gtest.h"
 #include "services/shardctl/core/command.h"
 #include "services/shardctl/core/config_machine.h"
-#include "services/shardctl/core/pool_rings.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::shardctl {

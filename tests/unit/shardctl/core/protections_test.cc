@@ -2,8 +2,8 @@
 #include "services/shardctl/core/protections.h"
 
 #include "absl/strings/str_cat.h"
-#include "common/types/erasure_profile.h"
-#include "common/types/profile_choice.h"
+#include "common/types/chunks/erasure_profile.h"
+#include "common/types/chunks/profile_choice.h"
 #include "tests/unit/shardctl/core/config_machine_fixture.h"
 
 namespace ballast::shardctl {

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "catalog/protocol/response.h"
+
+namespace ballast::s3::console {
+
+// Rewrites the headers of an S3 response so that a browser cannot run its body in the console's origin,
+// whatever the object's metadata and the request's response-* parameters say. With `for_preview`, raster
+// images, audio and video keep their type. `key` names the download. Pure.
+void ConfineObjectHeaders(absl::string_view key, bool for_preview, Response::Headers& headers);
+
+struct ShareLink {
+  std::string s3_url;  // scheme://host[:port]
+  std::string region;
+  std::string access_key_id;
+  std::string secret;
+  std::string bucket;
+  std::string key;
+  std::string version_id;  // empty: the current version
+  absl::Time signed_at;
+  absl::Duration valid_for;
+};
+
+// A presigned GET in the form that browsers send unchanged. Pure.
+std::string PresignedUrl(const ShareLink& link);
+
+}  // namespace ballast::s3::console

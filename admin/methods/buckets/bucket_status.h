@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/time/time.h"
+#include "admin/methods/call.h"
+#include "protos/admin_cluster.pb.h"
+
+namespace ballast::admin {
+
+// Adds snapshots and replication, or as much of them as can be read within `timeout`. A leader that has just lost
+// its majority responds to no read, and the health of the store must be reported anyway.
+void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse& response);
+
+// Runs `run` with a call that is cancelled after `timeout`; not at all if no thread can be started.
+void RunBriefly(Call& call, absl::Duration timeout, absl::FunctionRef<void(Call&)> run);
+
+}  // namespace ballast::admin

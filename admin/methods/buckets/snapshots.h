@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "admin/methods/call.h"
+#include "protos/admin_cluster.pb.h"
+
+namespace ballast::admin {
+
+// Those of snapshots and views.
+void AddSnapshotMethods(Handlers& handlers);
+
+// Sets GetStatusResponse.snapshots.
+absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status);
+
+}  // namespace ballast::admin

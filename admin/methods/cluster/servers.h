@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "admin/methods/call.h"
+#include "client/admin/server_names.h"
+#include "protos/shardctl_service.pb.h"
+#include <string>
+
+namespace ballast::admin {
+
+// The chunk server that `what` names, with its predecessors. NOT_FOUND for no match or an ambiguous one.
+absl::StatusOr<client::NamedServers> LookUpServers(Call& call, const v1::Registry& registry,
+                                                   const std::string& what);
+// Only the current one.
+absl::StatusOr<v1::RegisteredServer> LookUpServer(Call& call, const v1::Registry& registry,
+                                                  const std::string& what);
+
+}  // namespace ballast::admin

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "admin/objects/blocking_service.h"
+#include "client/public/client.h"
+#include <cstdint>
+#include <string>
+
+namespace ballast::s3 {
+class Router;
+}  // namespace ballast::s3
+
+namespace ballast::gateway_rpc {
+
+const google::protobuf::ServiceDescriptor& ObjectServiceDescriptor();
+
+// What the logs say of a call.
+struct ObjectCallSummary {
+  absl::string_view method;     // of the like S3 request
+  absl::string_view operation;  // the same; empty for a call that is not logged
+  std::string key;
+  uint64_t received_bytes = 0;
+  uint64_t sent_bytes = 0;
+  std::string access_key_id = "";
+  // Set before the call. A signed call replaces the account.
+  std::string account = "";
+  std::string request_id = "";
+  std::string peer = "";
+};
+
+// Serves one call of the service Objects with the endpoint's client, whose limits on memory apply.
+absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
+                              ObjectCallSummary& summary);
+// The same with a router of its own, which has the default options.
+absl::Status HandleObjectCall(client::Client& client, BlockingCall& call,
+                              ObjectCallSummary& summary);
+// Calls `await_turn` after authentication, before it reads a message. Its failure ends the call.
+absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
+                              ObjectCallSummary& summary,
+                              absl::FunctionRef<absl::Status()> await_turn);
+
+}  // namespace ballast::gateway_rpc

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "catalog/buckets/bucket_record.h"
+
+#include <algorithm>
+#include <atomic>
+#include <mutex>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "catalog/buckets/bucket.h"
+#include "catalog/buckets/buckets.h"
+#include "catalog/documents/setting_table.h"
+#include "catalog/objects/object_facts.h"
+#include "catalog/protocol/errors.h"
+#include "catalog/records/envelope.h"
+#include "catalog/records/migrations.h"
+#include "catalog/records/records.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "common/env/memory_budget.h"
+#include "common/env/semaphore.h"
+
+namespace ballast::s3 {
+
+// The stored form of a bucket (gateway/s3/README.md).
+
+namespace {
+
+using nlohmann::json;
+
+json ToJson(const Bucket& bucket) {
+  json record = {{"closing", bucket.state == Bucket::State::kClosing},
+                 {"deleted", bucket.state == Bucket::State::kDeleted}};
+  for (const setting::Row& row : setting::Rows()) {
+    for (const setting::Field& field : row.fields) record[field.name] = field.Read(bucket);
+  }
+  return record;
+}
+
+}  // namespace
+
+// Clients' texts need not be UTF-8.
+std::string EncodeBucket(const Bucket& bucket) {
+  json record = ToJson(bucket);
+  if (!bucket.limits().any()) {
+    record.erase("requests_per_second");
+    record.erase("bytes_per_second");
+  }
+  if (bucket.compression.empty()) record.erase("compression");
+  return client::RecordText(record);
+}
+
+absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& text) {
+  json record = json::parse(text, nullptr, /*allow_exceptions=*/false);
+  client::UnguardBucket(record);
+  Bucket bucket;
+  bucket.name = name;
+  bool sound = record.is_object();
+  for (const setting::Row& row : setting::Rows()) {
+    for (const setting::Field& field : row.fields) {
+      if (record.contains(field.name)) sound &= field.Write(record[field.name], bucket);
+    }
+  }
+  for (const auto& [flag, state] : {std::pair("closing", Bucket::State::kClosing),
+                                    std::pair("deleted", Bucket::State::kDeleted)}) {
+    if (!record.contains(flag)) continue;
+    sound &= record[flag].is_boolean();
+    if (record[flag] == true) bucket.state = state;
+  }
+  if (!sound) {
+    return absl::DataLossError(absl::StrCat("the record of bucket '", name, "' is damaged"));
+  }
+  return bucket;
+}
+
+namespace {
+
+constexpr size_t kLargeRecordBytes = KiB(32);
+constexpr uint64_t kUsableBytesPerTurn = MiB(128);
+constexpr absl::Duration kTurnWaitMax = absl::Seconds(50);
+
+struct LargeBuckets {
+  std::atomic<bool> any = false;  // spares most stores the lock
+  std::mutex mu;
+  std::set<std::string> names;
+  Semaphore turns{static_cast<unsigned>(
+      std::clamp<uint64_t>(ProcessMemoryBudget().usable_bytes / kUsableBytesPerTurn, 2, 1024))};
+};
+
+LargeBuckets& LargeBucketsOfProcess() {
+  static auto* const buckets = new LargeBuckets;
+  return *buckets;
+}
+
+bool IsLargeBucket(const std::string& name) {
+  LargeBuckets& large = LargeBucketsOfProcess();
+  if (!large.any) return false;
+  const std::lock_guard<std::mutex> lock(large.mu);
+  return large.names.contains(name);
+}
+
+}  // namespace
+
+void NoteBucketRecordBytes(const std::string& name, size_t bytes) {
+  LargeBuckets& large = LargeBucketsOfProcess();
+  if (bytes < kLargeRecordBytes && !large.any) return;
+  const std::lock_guard<std::mutex> lock(large.mu);
+  if (bytes < kLargeRecordBytes) {
+    large.names.erase(name);
+  } else {
+    large.names.insert(name);
+  }
+  large.any = !large.names.empty();
+}
+
+absl::Status RunInTurnOfBucket(const std::string& name, absl::FunctionRef<void()> read) {
+  const bool waits = IsLargeBucket(name);
+  Semaphore& turns = LargeBucketsOfProcess().turns;
+  if (waits && !turns.WaitFor(kTurnWaitMax)) {
+    return MakeError(kSlowDown, "too many requests read the settings of buckets; retry later");
+  }
+  read();
+  if (waits) turns.Post();
+  return absl::OkStatus();
+}
+
+// How Buckets reads many records.
+
+absl::StatusOr<std::vector<Bucket>> Buckets::List() {
+  return Select([](const Bucket&) { return true; });
+}
+
+absl::StatusOr<std::vector<Bucket>> Buckets::ListRecords() {
+  return SelectRecords(/*with_plain=*/true, [](const Bucket&) { return true; });
+}
+
+absl::StatusOr<std::vector<Bucket>> Buckets::Select(Filter wanted) {
+  return SelectRecords(/*with_plain=*/true,
+                       [wanted](const Bucket& one) { return one.view.empty() && wanted(one); });
+}
+
+absl::StatusOr<std::vector<Bucket>> Buckets::SelectUnlessPlain(Filter wanted) {
+  return SelectRecords(/*with_plain=*/false,
+                       [wanted](const Bucket& one) { return one.view.empty() && wanted(one); });
+}
+
+absl::StatusOr<std::vector<Bucket>> Buckets::SelectRecords(bool with_plain, Filter wanted) {
+  std::vector<Bucket> buckets;
+  RETURN_IF_ERROR(Scan(client::ListOptions(), with_plain, wanted, [&buckets](Bucket&& bucket) {
+    buckets.push_back(std::move(bucket));
+    return true;
+  }));
+  return buckets;
+}
+
+absl::StatusOr<uint64_t> Buckets::Count() {
+  uint64_t count = 0;
+  const auto reads = [&count](const v1::ObjectInfo& object) {
+    const bool plain = MetadataOf(object, kPlainBucketEntry) == "1";
+    if (plain) ++count;
+    return !plain;
+  };
+  const auto add = [&count](const std::string& name, client::Records::Record&& record) {
+    if (!CheckBucketName(name).ok()) return true;
+    const absl::StatusOr<Bucket> bucket = DecodeBucket(name, record.text);
+    if (!bucket.ok() || (bucket->view.empty() && bucket->state != Bucket::State::kDeleted)) ++count;
+    return true;
+  };
+  client::ListOptions all;
+  all.cancel = cancel_;
+  RETURN_IF_ERROR(client::Records(client_, client::kBucketDirectory).Scan(all, reads, add));
+  return count;
+}
+
+absl::Status Buckets::ScanRecords(const client::ListOptions& range, Visitor visit) {
+  const auto all = [](const Bucket&) { return true; };
+  return Scan(range, /*with_plain=*/true, all, visit);
+}
+
+absl::Status Buckets::Scan(client::ListOptions range, bool with_plain, Filter wanted,
+                           Visitor visit) {
+  const uint64_t epoch = epoch_;
+  const auto reads = [with_plain](const v1::ObjectInfo& object) {
+    return with_plain || MetadataOf(object, kPlainBucketEntry) != "1";
+  };
+  const auto add = [&](const std::string& name, client::Records::Record&& record) {
+    if (!CheckBucketName(name).ok()) return true;
+    absl::StatusOr<Bucket> bucket = DecodeBucket(name, record.text);
+    if (!bucket.ok()) {
+      bucket.emplace().name = name;  // without a generation; it hides no other bucket
+    } else {
+      bucket->generation = record.generation;
+      bucket->write_epoch = epoch;
+    }
+    if (bucket->state == Bucket::State::kDeleted || !wanted(*bucket)) return true;
+    if (bucket->generation != 0) ParseSettings(*bucket);
+    return visit(*std::move(bucket));
+  };
+  range.cancel = cancel_;
+  return client::Records(client_, client::kBucketDirectory).Scan(std::move(range), reads, add);
+}
+
+}  // namespace ballast::s3

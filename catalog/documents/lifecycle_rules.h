@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <pugixml.hpp>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "catalog/documents/tags.h"
+
+namespace ballast::s3 {
+
+// What filters look at beside the key.
+struct FilterFacts {
+  uint64_t size_bytes = 0;
+  absl::string_view tags = {};  // as an object stores them
+};
+
+// What a bucket's rules (the XML of LifecycleConfiguration) remove.
+struct LifecycleRule {
+  std::string prefix;
+  absl::Duration object_age = absl::InfiniteDuration();  // since the last change
+  absl::Time object_date = absl::InfiniteFuture();       // from then on, whatever their age
+  absl::Duration upload_age = absl::InfiniteDuration();  // of uploads that were not completed
+  std::string id = "";
+  Tags tags = {};  // all must match
+  std::optional<uint64_t> size_above = std::nullopt;
+  std::optional<uint64_t> size_below = std::nullopt;
+  absl::Duration noncurrent_age = absl::InfiniteDuration();  // since the successor was created
+  uint32_t noncurrent_kept = 0;       // the newest noncurrent entries stay, whatever their age
+  bool removes_sole_markers = false;  // at once; otherwise object_age and object_date apply to them
+  bool expires_all_versions = false;  // an expired object takes its key's older entries with it
+
+  bool Selects(absl::string_view key, const FilterFacts& facts) const;
+
+  // When an object or an upload with this key expires; never if the rule does not apply. An age is
+  // rounded up to the next midnight UTC.
+  absl::Time ObjectExpiry(absl::string_view key, uint64_t modified_unix_ms,
+                          const FilterFacts& facts = {}) const;
+  absl::Time NoncurrentExpiry(absl::string_view key, uint64_t noncurrent_unix_ms,
+                              const FilterFacts& facts) const;
+  absl::Time UploadExpiry(absl::string_view key, uint64_t begun_unix_ms) const;
+};
+
+struct Expiry {
+  absl::Time time = absl::InfiniteFuture();
+  absl::string_view rule_id;
+};
+// The earliest expiry by any of the rules.
+Expiry ObjectExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key,
+                    uint64_t modified_unix_ms, const FilterFacts& facts = {});
+Expiry UploadExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key,
+                    uint64_t begun_unix_ms);
+
+// OK if the rules are valid and each enabled one can be carried out as written.
+// MalformedXML, InvalidArgument, InvalidRequest, NotImplemented.
+absl::Status CheckLifecycle(pugi::xml_node rules);
+// The same for rules that replace `stored`. Clients send back the rules that they do not change, so
+// a NoncurrentVersionTransition is accepted in a rule that already has one.
+absl::Status CheckLifecycle(pugi::xml_node rules, absl::string_view stored);
+
+// The rules that are in force. Pure.
+std::vector<LifecycleRule> ParseLifecycle(absl::string_view rules);
+
+}  // namespace ballast::s3

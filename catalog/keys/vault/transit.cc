@@ -1,0 +1,499 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "catalog/keys/vault/transit.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
+#include "absl/synchronization/mutex.h"
+#include "catalog/keys/vault/settings.h"
+#include "catalog/protocol/curl_handles.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "common/base/steady_time.h"
+#include "common/cli/text_file.h"
+#include "common/env/clock.h"
+#include "common/env/files/file_system.h"
+#include "common/env/files/system_authorities.h"
+
+namespace ballast::s3 {
+class CurlConnections;
+}
+
+namespace ballast::s3::vault {
+
+// Sends requests to one server, and keeps a connection open. It follows no redirect. Thread-safe.
+class Http {
+ public:
+  struct Response {
+    int status = 0;
+    std::string body;
+  };
+
+  // `settings` outlives it.
+  Http(const Settings& settings, std::function<bool()> cancelled);
+  ~Http();
+
+  // `path` follows "/v1/". It is a GET if `body` is empty. UNAVAILABLE without a complete response.
+  absl::StatusOr<Response> Send(const std::string& path, const std::string& token,
+                                const std::string& body);
+
+ private:
+  absl::StatusOr<Response> SendOn(CurlConnections& connections, const std::string& path,
+                                  const std::string& token, const std::string& body);
+
+  const Settings& settings_;
+  const std::function<bool()> cancelled_;
+  absl::Mutex mu_;
+  std::unique_ptr<CurlConnections> idle_ ABSL_GUARDED_BY(mu_);
+};
+
+namespace {
+
+constexpr size_t kResponseBytesMax = MiB(1);
+constexpr int kRequestTimeoutMs = 5000;
+constexpr int kCancelCheckMs = 50;
+
+size_t AppendResponse(char* data, size_t /*one*/, size_t size, void* context) {
+  auto& body = *static_cast<std::string*>(context);
+  if (body.size() + size > kResponseBytesMax) return 0;
+  body.append(data, size);
+  return size;
+}
+
+// Without TLS, a proxy would see the keys.
+bool MayUseProxy(absl::string_view url) {
+  return absl::ConsumePrefix(&url, "https://") && !absl::StartsWith(url, "127.") &&
+         !absl::StartsWith(url, "[::1]") && url.substr(0, url.find_first_of(":/")) != "localhost";
+}
+
+std::string CertificatesAt(const std::string& path) {
+  std::vector<std::string> files = {path};
+  for (const auto& name : PosixFileSystem().List(path).value_or(std::vector<std::string>())) {
+    files.push_back(absl::StrCat(path, "/", name));
+  }
+  std::string pem;
+  for (const std::string& file : files) {
+    const std::string text = cli::ReadTextFile(file).value_or("");
+    if (absl::StrContains(text, "-----BEGIN CERTIFICATE-----")) absl::StrAppend(&pem, text, "\n");
+  }
+  return pem;
+}
+
+absl::Status SetTrust(const Settings& settings, CurlRequest& curl) {
+  if (settings.tls_skip_verify) {
+    curl.Set(CURLOPT_SSL_VERIFYPEER, CurlNumber{0});
+    curl.Set(CURLOPT_SSL_VERIFYHOST, CurlNumber{0});
+    return absl::OkStatus();
+  }
+  const std::string own = settings.ca_path.empty() ? "" : CertificatesAt(settings.ca_path);
+  if (own.empty() && !settings.ca_path.empty()) {
+    return absl::UnavailableError(settings.entry + ": capath has no readable PEM certificate");
+  }
+  if (own.empty() && settings.authorities.empty()) return absl::OkStatus();
+  curl.TrustCertificates(absl::StrCat(own, settings.authorities, "\n",
+                                      cli::ReadTextFile(SystemAuthoritiesFile()).value_or("")));
+  return absl::OkStatus();
+}
+
+std::string TransportProblem(CURLcode code) {
+  switch (code) {
+    case CURLE_COULDNT_RESOLVE_HOST:
+      return "cannot resolve Vault's host name; check endpoint";
+    case CURLE_COULDNT_CONNECT:
+      return "cannot connect to Vault; check endpoint, and that Vault is running";
+    case CURLE_OPERATION_TIMEDOUT:
+      return "Vault did not respond within 5 seconds";
+    case CURLE_PEER_FAILED_VERIFICATION:
+    case CURLE_SSL_CACERT_BADFILE:
+      return "Vault's certificate is not trusted, has expired, or is for another host name; check "
+             "tls_ca and endpoint";
+    case CURLE_WRITE_ERROR:
+      return "the response exceeds 1 MiB; check endpoint";
+    default:
+      return absl::StrCat("the connection to Vault failed (", curl_easy_strerror(code),
+                          "); check endpoint");
+  }
+}
+
+}  // namespace
+
+Http::Http(const Settings& settings, std::function<bool()> cancelled)
+    : settings_(settings), cancelled_(std::move(cancelled)) {}
+Http::~Http() = default;
+
+absl::StatusOr<Http::Response> Http::Send(const std::string& path, const std::string& token,
+                                          const std::string& body) {
+  std::unique_ptr<CurlConnections> connections;
+  {
+    const absl::MutexLock lock(&mu_);
+    connections.swap(idle_);
+  }
+  if (connections == nullptr) connections = std::make_unique<CurlConnections>();
+  absl::StatusOr<Response> response = SendOn(*connections, path, token, body);
+  const absl::MutexLock lock(&mu_);
+  // After a failure, a new connection may reach another server of Vault's cluster.
+  if (response.ok() && response->status < 300) connections.swap(idle_);
+  return response;
+}
+
+absl::StatusOr<Http::Response> Http::SendOn(CurlConnections& connections, const std::string& path,
+                                            const std::string& token, const std::string& body) {
+  Response response;
+  const std::string& endpoint = settings_.endpoint;
+  CurlRequest curl(connections, absl::StrCat(endpoint, "/v1/", path), MayUseProxy(endpoint));
+  if (absl::StartsWith(endpoint, "https://")) RETURN_IF_ERROR(SetTrust(settings_, curl));
+  curl.AddHeader("Content-Type: application/json");
+  curl.AddHeader("Expect:");
+  curl.AddHeader("X-Vault-Request: true");
+  if (!token.empty()) curl.AddHeader("X-Vault-Token: " + token);
+  if (!settings_.vault_namespace.empty()) {
+    curl.AddHeader("X-Vault-Namespace: " + settings_.vault_namespace);
+  }
+  if (!body.empty()) curl.Set(CURLOPT_POSTFIELDS, body.c_str());
+#if LIBCURL_VERSION_NUM >= 0x075700
+  curl.Enable(CURLOPT_QUICK_EXIT);  // or it would wait for a name lookup that hangs
+#endif
+  curl.Set(CURLOPT_TIMEOUT_MS, CurlNumber{kRequestTimeoutMs});
+  curl.Set(CURLOPT_USERAGENT, "ballast");
+  curl.Set(CURLOPT_WRITEFUNCTION, &AppendResponse);
+  curl.Set(CURLOPT_WRITEDATA, &response.body);
+  curl.Start();
+  int count = 0;
+  while ((cancelled_ == nullptr || !cancelled_()) &&
+         curl_multi_perform(connections.handle(), &count) == CURLM_OK) {
+    if (const CURLMsg* const message = curl_multi_info_read(connections.handle(), &count)) {
+      if (const CURLcode code = message->data.result; code != CURLE_OK) {
+        return absl::UnavailableError(absl::StrCat(settings_.entry, ": ", TransportProblem(code)));
+      }
+      response.status = curl.http_status();
+      return response;
+    }
+    curl_multi_poll(connections.handle(), nullptr, 0, kCancelCheckMs, nullptr);
+  }
+  return absl::UnavailableError(settings_.entry + ": the request to Vault was cancelled");
+}
+
+// Authenticated requests: holds a token, and replaces it when Vault refuses it. Thread-safe.
+// Failure: UNAVAILABLE and PERMISSION_DENIED, as in Transit.
+class Session {
+ public:
+  Session(Settings settings, std::function<bool()> cancelled)
+      : settings_(std::move(settings)), http_(settings_, std::move(cancelled)) {}
+
+  const Settings& settings() const { return settings_; }
+  // A GET if `fields` is absent. The result's status is never 403.
+  absl::StatusOr<Reply> Call(const std::string& path, const std::optional<Fields>& fields);
+  void RenewIfDue();
+  // With the entry's name before `text`.
+  absl::Status Error(absl::StatusCode code, absl::string_view text) const;
+
+ private:
+  struct Token {
+    std::string value;
+    SteadyTime obtained;
+    SteadyTime renew_at;
+  };
+  // The last login, if it failed. The same secret is not tried again before `retry_at`.
+  struct Refusal {
+    std::string secret;
+    absl::Status status;
+    absl::Duration pause;
+    SteadyTime retry_at;
+  };
+
+  absl::StatusOr<Reply> Send(const std::string& path, const std::string& token,
+                             const std::optional<Fields>& fields);
+  absl::StatusOr<std::string> ReadSecret() const;
+  absl::StatusOr<Token> CurrentToken();
+  absl::StatusOr<Token> LogIn();
+
+  const Settings settings_;
+  Http http_;
+  absl::Mutex mu_;
+  Token token_ ABSL_GUARDED_BY(mu_);
+  Refusal refusal_ ABSL_GUARDED_BY(mu_);
+};
+
+namespace {
+
+constexpr absl::Duration kLoginPauseMax = absl::Minutes(1);
+constexpr absl::Duration kUnrenewablePause = absl::Minutes(5);
+// Vault locks a role for all of its users after five invalid secrets that are under 15 minutes apart.
+constexpr absl::Duration kInvalidSecretPause = absl::Minutes(16);
+
+SteadyTime RenewalTime(const Reply& reply, SteadyTime now) {
+  return now + (reply.lease > absl::ZeroDuration() ? reply.lease / 3 : kUnrenewablePause);
+}
+
+}  // namespace
+
+absl::Status Session::Error(absl::StatusCode code, absl::string_view text) const {
+  return {code, absl::StrCat(settings_.entry, ": ", text)};
+}
+
+absl::StatusOr<Reply> Session::Call(const std::string& path, const std::optional<Fields>& fields) {
+  const SteadyTime start = RealClock().SteadyNow();
+  ASSIGN_OR_RETURN(Token token, CurrentToken());
+  ASSIGN_OR_RETURN(Reply reply, Send(path, token.value, fields));
+  if (reply.status != 403) return reply;
+  ASSIGN_OR_RETURN(const Reply self, Send("auth/token/lookup-self", token.value, std::nullopt));
+  if (settings_.login == Settings::Login::kToken) {
+    if (!self.ok()) {
+      return Error(absl::StatusCode::kPermissionDenied,
+                   "Vault refuses the token, which may have expired; check token and namespace");
+    }
+  } else if (token.obtained < (self.ok() ? start - kLoginPauseMax : start)) {
+    // Even a valid token lacks the policies that its role gained later.
+    ASSIGN_OR_RETURN(token, LogIn());
+    ASSIGN_OR_RETURN(reply, Send(path, token.value, fields));
+    if (reply.status != 403) return reply;
+  }
+  return Error(absl::StatusCode::kPermissionDenied,
+               absl::StrCat("Vault's policy does not allow '", fields ? "update" : "read", "' on ",
+                            path, "; check the policy, mount and key_name"));
+}
+
+void Session::RenewIfDue() {
+  const SteadyTime now = RealClock().SteadyNow();
+  std::string token;
+  {
+    const absl::MutexLock lock(&mu_);
+    if (token_.value.empty() || now < token_.renew_at) return;
+    token = token_.value;
+  }
+  const absl::StatusOr<Reply> reply = Send("auth/token/renew-self", token, Fields());
+  const absl::MutexLock lock(&mu_);
+  if (reply.ok() && token_.value == token) token_.renew_at = RenewalTime(*reply, now);
+}
+
+absl::StatusOr<Reply> Session::Send(const std::string& path, const std::string& token,
+                                    const std::optional<Fields>& fields) {
+  ASSIGN_OR_RETURN(const Http::Response response,
+                   http_.Send(path, token, fields.has_value() ? RequestBody(*fields) : ""));
+  std::vector<std::string> secrets = {token};
+  for (const auto& [name, value] : fields.value_or(Fields())) {
+    if (name != "role") secrets.push_back(value);
+  }
+  absl::StatusOr<Reply> reply = ParseReply(response.status, response.body, secrets);
+  if (reply.ok()) return reply;
+  return Error(reply.status().code(), reply.status().message());
+}
+
+absl::StatusOr<std::string> Session::ReadSecret() const {
+  if (settings_.secret_file.empty()) return settings_.secret;
+  const auto text = ReadFile(PosixFileSystem(), settings_.secret_file, KiB(64));
+  std::string secret(absl::StripAsciiWhitespace(text.value_or("")));
+  if (!secret.empty() && absl::c_all_of(secret, absl::ascii_isprint)) return secret;
+  // An agent may be about to write it.
+  return Error(absl::StatusCode::kUnavailable,
+               absl::StrCat("cannot use the credentials in ", settings_.secret_file, ": ",
+                            text.ok() ? "it must have one line of text" : text.status().message()));
+}
+
+absl::StatusOr<Session::Token> Session::CurrentToken() {
+  if (settings_.login == Settings::Login::kToken) {
+    ASSIGN_OR_RETURN(const std::string value, ReadSecret());
+    const SteadyTime now = RealClock().SteadyNow();
+    const absl::MutexLock lock(&mu_);
+    if (token_.value != value) token_ = {value, now, now};
+    return token_;
+  }
+  {
+    const absl::MutexLock lock(&mu_);
+    if (!token_.value.empty()) return token_;
+  }
+  return LogIn();
+}
+
+absl::StatusOr<Session::Token> Session::LogIn() {
+  ASSIGN_OR_RETURN(const std::string secret, ReadSecret());
+  const SteadyTime now = RealClock().SteadyNow();
+  {
+    const absl::MutexLock lock(&mu_);
+    if (refusal_.secret != secret) refusal_ = {};
+    if (!refusal_.status.ok() && now < refusal_.retry_at) return refusal_.status;
+  }
+  const bool approle = settings_.login == Settings::Login::kAppRole;
+  Fields fields;
+  fields[approle ? "role_id" : "role"] = settings_.role;
+  fields[approle ? "secret_id" : "jwt"] = secret;
+  ASSIGN_OR_RETURN(const Reply reply,
+                   Send(absl::StrCat("auth/", settings_.auth_mount, "/login"), "", fields));
+  const absl::MutexLock lock(&mu_);
+  if (!reply.token.empty()) {
+    refusal_ = {};
+    token_ = {reply.token, now, RenewalTime(reply, now)};
+    return token_;
+  }
+  refusal_.secret = secret;
+  refusal_.pause = std::clamp(2 * refusal_.pause, absl::Seconds(1), kLoginPauseMax);
+  refusal_.retry_at = now + (approle && reply.status == 400 ? kInvalidSecretPause : refusal_.pause);
+  refusal_.status = Error(
+      absl::StatusCode::kPermissionDenied,
+      absl::StrCat("Vault refuses the login (", reply.error, "); check ",
+                   approle ? "approle_id, approle_secret" : "kubernetes_role", " and auth_mount"));
+  return refusal_.status;
+}
+
+namespace {
+
+absl::Status KeyProblem(const Session& session, const std::string& key, absl::string_view problem) {
+  return session.Error(absl::StatusCode::kFailedPrecondition,
+                       absl::StrCat("the transit key '", absl::CEscape(key), "' ", problem));
+}
+
+absl::StatusOr<Reply> CallEngine(Session& session, absl::string_view operation,
+                                 const std::string& key, const std::optional<Fields>& fields) {
+  if (const std::string& problem = session.settings().problem; !problem.empty()) {
+    return absl::UnavailableError(problem);
+  }
+  if (!IsTransitKeyName(key)) return KeyProblem(session, key, "has an invalid name");
+  return session.Call(absl::StrCat(session.settings().mount, "/", operation, "/", key), fields);
+}
+
+// A key with derivation requires a context, and the others ignore it.
+Fields LabelFields(absl::string_view label) {
+  return {{"associated_data", absl::Base64Escape(label)}, {"context", absl::Base64Escape(label)}};
+}
+
+absl::StatusOr<std::string> DecryptWith(Session& session, const std::string& key, Fields fields,
+                                        const std::string& ciphertext) {
+  fields["ciphertext"] = ciphertext;
+  ASSIGN_OR_RETURN(Reply reply, CallEngine(session, "decrypt", key, fields));
+  std::string plain;
+  if (reply.data.contains("plaintext") && absl::Base64Unescape(reply.data["plaintext"], &plain)) {
+    return plain;
+  }
+  return KeyProblem(session, key, absl::StrCat("does not open the stored key (", reply.error, ")"));
+}
+
+}  // namespace
+
+Transit::Transit(Settings settings, std::function<bool()> cancelled)
+    : session_(std::make_unique<Session>(std::move(settings), std::move(cancelled))) {}
+Transit::~Transit() = default;
+
+const Settings& Transit::settings() const { return session_->settings(); }
+void Transit::RenewIfDue() { session_->RenewIfDue(); }
+
+absl::Status Transit::CheckKey(const std::string& key) {
+  ASSIGN_OR_RETURN(Reply reply, CallEngine(*session_, "keys", key, std::nullopt));
+  if (!reply.ok()) {
+    return KeyProblem(*session_, key,
+                      reply.error.empty()
+                          ? "does not exist; create it in Vault, or check key_name and extra_keys"
+                          : absl::StrCat("was not found (", reply.error, "); check mount"));
+  }
+  const std::string& type = reply.data["type"];
+  if (absl::EndsWith(type, "-gcm96") || absl::EndsWith(type, "-poly1305")) return absl::OkStatus();
+  return KeyProblem(*session_, key, "must have the type aes256-gcm96 or chacha20-poly1305");
+}
+
+absl::StatusOr<std::string> Transit::Encrypt(const std::string& key, absl::string_view label,
+                                             absl::string_view plaintext) {
+  RETURN_IF_ERROR(CheckKey(key));
+  Fields fields = LabelFields(label);
+  fields["plaintext"] = absl::Base64Escape(plaintext);
+  // Vault reads the type only to create a missing key, and so refuses to do that.
+  fields["type"] = "existing";
+  ASSIGN_OR_RETURN(Reply reply, CallEngine(*session_, "encrypt", key, fields));
+  const std::string& ciphertext = reply.data["ciphertext"];
+  if (!absl::StartsWith(ciphertext, "vault:") || !absl::c_all_of(ciphertext, absl::ascii_isgraph)) {
+    return KeyProblem(*session_, key, absl::StrCat("does not encrypt (", reply.error, ")"));
+  }
+  ASSIGN_OR_RETURN(const std::string opened, Decrypt(key, label, ciphertext));
+  if (opened != plaintext) return KeyProblem(*session_, key, "does not open its own ciphertext");
+  // An old server ignores associated data, and would refuse this ciphertext after its upgrade.
+  const absl::Status unbound = DecryptWithContext(key, label, ciphertext).status();
+  if (absl::IsFailedPrecondition(unbound)) return ciphertext;
+  RETURN_IF_ERROR(unbound);
+  return KeyProblem(*session_, key, "ignores associated data; upgrade to Vault 1.13 or later");
+}
+
+absl::StatusOr<std::string> Transit::Decrypt(const std::string& key, absl::string_view label,
+                                             const std::string& ciphertext) {
+  return DecryptWith(*session_, key, LabelFields(label), ciphertext);
+}
+
+absl::StatusOr<std::string> Transit::DecryptWithContext(const std::string& key,
+                                                        absl::string_view context,
+                                                        const std::string& ciphertext) {
+  Fields fields;
+  fields["context"] = absl::Base64Escape(context);
+  return DecryptWith(*session_, key, std::move(fields), ciphertext);
+}
+
+namespace {
+
+constexpr size_t kServerErrorBytesMax = 160;
+
+std::string ErrorLine(const nlohmann::json& errors, const std::vector<std::string>& secrets) {
+  std::string line;
+  for (const nlohmann::json& one : errors) {
+    if (one.is_string()) absl::StrAppend(&line, " ", one.get<std::string>());
+  }
+  for (const std::string& secret : secrets) {
+    if (!secret.empty()) absl::StrReplaceAll({{secret, "***"}}, &line);
+  }
+  for (char& c : line) {
+    if (!absl::ascii_isprint(c)) c = ' ';
+  }
+  absl::RemoveExtraAsciiWhitespace(&line);
+  return line.substr(0, kServerErrorBytesMax);
+}
+
+void ReadAuth(nlohmann::json& auth, Reply& reply) {
+  if (!auth.is_object() || !auth["client_token"].is_string()) return;
+  const std::string token = auth["client_token"].get<std::string>();
+  if (absl::c_all_of(token, absl::ascii_isgraph)) reply.token = token;
+  if (auth["lease_duration"].is_number_unsigned()) {
+    reply.lease = absl::Seconds(auth["lease_duration"].get<uint32_t>());
+  }
+}
+
+}  // namespace
+
+std::string RequestBody(const Fields& fields) {
+  return nlohmann::json(fields).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+absl::StatusOr<Reply> ParseReply(int status, const std::string& body,
+                                 const std::vector<std::string>& secrets) {
+  if (status / 100 == 3) {
+    return absl::UnavailableError("the server redirects; set endpoint to the active Vault server");
+  }
+  auto json = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
+  Reply reply;
+  reply.status = status;
+  if (!json.is_object() || !(reply.ok() ? json.contains("data") : json.contains("errors"))) {
+    return absl::UnavailableError(absl::StrCat(
+        "the response (HTTP ", status, ") is not from Vault; check endpoint and its scheme"));
+  }
+  if (reply.ok()) {
+    for (const auto& item : json["data"].items()) {
+      if (item.value().is_string()) reply.data[item.key()] = item.value().get<std::string>();
+    }
+    ReadAuth(json["auth"], reply);
+    return reply;
+  }
+  reply.error = ErrorLine(json["errors"], secrets);
+  if (status == 400 || (status >= 403 && status <= 405)) return reply;
+  return absl::UnavailableError(absl::StrCat("HTTP ", status, " from Vault: ", reply.error));
+}
+
+}  // namespace ballast::s3::vault

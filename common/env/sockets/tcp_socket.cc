@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/env/sockets/tcp_socket.h"
+
+#include <arpa/inet.h>
+#include <linux/tcp.h>
+#include <netdb.h>
+#include <netinet/in.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <climits>
+#include <cstdint>
+#include <cstring>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/env/clock.h"
+
+namespace ballast {
+namespace {
+
+// How long sent data may stay unacknowledged; gRPC's default for servers.
+constexpr int kUserTimeoutMs = 20'000;
+// A peer that lost power or its network closes nothing, and its idle connections would pile up.
+constexpr int kKeepaliveIdleSeconds = 60;
+constexpr int kKeepaliveIntervalSeconds = 10;
+
+TcpEndpoint FromSocketAddress(const sockaddr* address) {
+  TcpEndpoint endpoint;
+  if (address->sa_family == AF_INET) {
+    const auto* v4 = reinterpret_cast<const sockaddr_in*>(address);
+    endpoint = {.family = AF_INET, .ip = {v4->sin_addr.s_addr}, .port = ntohs(v4->sin_port)};
+  } else if (address->sa_family == AF_INET6) {
+    const auto* v6 = reinterpret_cast<const sockaddr_in6*>(address);
+    endpoint = {.family = AF_INET6, .scope = v6->sin6_scope_id, .port = ntohs(v6->sin6_port)};
+    std::memcpy(endpoint.ip, &v6->sin6_addr, sizeof endpoint.ip);
+    if (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr)) {
+      endpoint = {.family = AF_INET, .ip = {endpoint.ip[3]}, .port = endpoint.port};
+    }
+  }
+  return endpoint;
+}
+
+template <typename Query>
+std::optional<TcpEndpoint> EndpointOf(int socket, Query query) {
+  sockaddr_storage storage = {};
+  socklen_t bytes = sizeof storage;
+  auto* const address = reinterpret_cast<sockaddr*>(&storage);
+  if (query(socket, address, &bytes) != 0) return std::nullopt;
+  return FromSocketAddress(address);
+}
+
+void SetOption(const OwnedDescriptor& socket, int level, int name, int value) {
+  setsockopt(socket.get(), level, name, &value, sizeof value);
+}
+
+// `attach` is bind or connect.
+template <typename Call>
+bool Attach(const OwnedDescriptor& socket, const TcpEndpoint& endpoint, Call attach) {
+  if (endpoint.family == AF_INET) {
+    sockaddr_in v4 = {};
+    v4.sin_family = AF_INET;
+    v4.sin_port = htons(endpoint.port);
+    v4.sin_addr.s_addr = endpoint.ip[0];
+    return attach(socket.get(), reinterpret_cast<const sockaddr*>(&v4), sizeof v4) == 0;
+  }
+  sockaddr_in6 v6 = {};
+  v6.sin6_family = AF_INET6;
+  v6.sin6_port = htons(endpoint.port);
+  v6.sin6_scope_id = endpoint.scope;
+  std::memcpy(&v6.sin6_addr, endpoint.ip, sizeof endpoint.ip);
+  SetOption(socket, IPPROTO_IPV6, IPV6_V6ONLY, 0);
+  return attach(socket.get(), reinterpret_cast<const sockaddr*>(&v6), sizeof v6) == 0;
+}
+
+// Invalid on failure.
+OwnedDescriptor Listen(const TcpEndpoint& endpoint) {
+  OwnedDescriptor fd(socket(endpoint.family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (fd.get() < 0) return fd;
+  SetOption(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+  SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  SetOption(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, kUserTimeoutMs);
+  SetOption(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+  SetOption(fd, IPPROTO_TCP, TCP_KEEPIDLE, kKeepaliveIdleSeconds);
+  SetOption(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepaliveIntervalSeconds);
+  // The kernel lowers the backlog to net.core.somaxconn.
+  if (!Attach(fd, endpoint, bind) || listen(fd.get(), INT_MAX) != 0) return OwnedDescriptor();
+  return fd;
+}
+
+OwnedDescriptor ListenOnWildcard(uint16_t port) {
+  OwnedDescriptor both = Listen({.family = AF_INET6, .port = port});
+  return both.get() >= 0 ? std::move(both) : Listen({.family = AF_INET, .port = port});
+}
+
+std::vector<TcpEndpoint> Resolve(absl::string_view host) {
+  if (absl::ConsumePrefix(&host, "[")) absl::ConsumeSuffix(&host, "]");
+  addrinfo wanted = {};
+  wanted.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(std::string(host).c_str(), nullptr, &wanted, &found) != 0) return {};
+  std::vector<TcpEndpoint> endpoints;
+  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
+    const TcpEndpoint endpoint = FromSocketAddress(one->ai_addr);
+    if (std::find(endpoints.begin(), endpoints.end(), endpoint) == endpoints.end()) {
+      endpoints.push_back(endpoint);
+    }
+  }
+  freeaddrinfo(found);
+  return endpoints;
+}
+
+}  // namespace
+
+bool TcpEndpoint::IsLoopback() const {
+  if (family == AF_INET) return ntohl(ip[0]) >> 24 == IN_LOOPBACKNET;
+  return (ip[0] | ip[1] | ip[2]) == 0 && ntohl(ip[3]) == 1;
+}
+
+bool TcpEndpoint::IsWildcard() const { return (ip[0] | ip[1] | ip[2] | ip[3]) == 0; }
+
+std::string TcpEndpoint::Host() const {
+  char text[INET6_ADDRSTRLEN] = {};
+  inet_ntop(family, ip, text, sizeof text);
+  return family == AF_INET6 ? absl::StrCat("[", text, "]") : std::string(text);
+}
+
+std::string TcpEndpoint::ToString() const { return absl::StrCat(Host(), ":", port); }
+
+std::optional<TcpEndpoint> LocalEndpointOf(int socket) { return EndpointOf(socket, getsockname); }
+
+std::optional<TcpEndpoint> PeerEndpointOf(int socket) { return EndpointOf(socket, getpeername); }
+
+std::vector<TcpEndpoint> ResolveTcpAddress(absl::string_view address) {
+  const size_t colon = address.rfind(':');
+  uint32_t port = 0;
+  if (colon == absl::string_view::npos || !absl::SimpleAtoi(address.substr(colon + 1), &port) ||
+      port > UINT16_MAX) {
+    return {};
+  }
+  std::vector<TcpEndpoint> endpoints = Resolve(address.substr(0, colon));
+  for (TcpEndpoint& endpoint : endpoints) endpoint.port = static_cast<uint16_t>(port);
+  return endpoints;
+}
+
+OwnedDescriptor BeginTcpConnect(const TcpEndpoint& endpoint) {
+  OwnedDescriptor fd(socket(endpoint.family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (fd.get() < 0) return fd;
+  SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  if (!Attach(fd, endpoint, connect) && errno != EINPROGRESS) return OwnedDescriptor();
+  return fd;
+}
+
+std::vector<OwnedDescriptor> ListenOnTcp(absl::string_view address) {
+  uint16_t port = 0;
+  std::vector<OwnedDescriptor> sockets;
+  for (TcpEndpoint endpoint : ResolveTcpAddress(address)) {
+    if (port != 0) endpoint.port = port;
+    OwnedDescriptor fd = endpoint.IsWildcard() ? ListenOnWildcard(endpoint.port) : Listen(endpoint);
+    if (const std::optional<TcpEndpoint> bound = LocalEndpointOf(fd.get())) {
+      port = bound->port;
+      sockets.push_back(std::move(fd));
+    }
+  }
+  return sockets;
+}
+
+TcpState TcpStateOf(int socket) {
+  tcp_info info = {};
+  socklen_t bytes = sizeof info;
+  getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &bytes);
+  return {.established = info.tcpi_state == kTcpEstablished,
+          .received_bytes = info.tcpi_bytes_received};
+}
+
+namespace {
+
+constexpr absl::Duration kCongestedDelay = absl::Milliseconds(100);
+constexpr absl::Duration kCongestionMemory = absl::Seconds(1);
+
+std::atomic<int64_t> congested_until_ms{0};  // since the clock's origin
+
+}  // namespace
+
+void NoteQueueDelay(absl::Duration delay) {
+  if (delay < kCongestedDelay) return;
+  congested_until_ms =
+      absl::ToInt64Milliseconds(RealClock().SteadyNow().SinceOrigin() + kCongestionMemory);
+}
+
+bool IsProcessCongested() {
+  return RealClock().SteadyNow().SinceOrigin() < absl::Milliseconds(congested_until_ms.load());
+}
+
+}  // namespace ballast

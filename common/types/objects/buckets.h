@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "common/types/ids.h"
+
+namespace ballast {
+
+// What masters and clients know of buckets and versions (docs/internals/protocols/versions.md).
+
+// The text before the first slash; empty if there is none.
+inline absl::string_view BucketOfKey(absl::string_view key) {
+  const size_t slash = key.find('/');
+  return slash == key.npos ? absl::string_view() : key.substr(0, slash);
+}
+
+// Whether metadata entries that start with this name may change within a version: tags and ACLs.
+// Part of what the log means.
+inline bool IsMutableInVersion(absl::string_view name) {
+  return absl::StartsWith(name, "x-amz-tagging") || absl::StartsWith(name, "x-amz-acl");
+}
+
+// "null" for 0, otherwise 16 hexadecimal digits in lower case. ParseVersionId accepts nothing else.
+std::string VersionIdText(uint64_t version_id);
+std::optional<uint64_t> ParseVersionId(absl::string_view text);
+
+// In replication, this stands for all keys that are in no bucket and are not reserved
+// (docs/internals/protocols/replication.md#objects-without-a-bucket). No bucket can have the name.
+inline constexpr char kUnbucketed[] = ".unbucketed";
+
+// What precedes an object's name in its key.
+inline std::string KeyPrefixOf(absl::string_view bucket) {
+  return bucket == kUnbucketed ? "" : absl::StrCat(bucket, "/");
+}
+
+// A view is a second handle of a chunk, under which nothing is stored. Any chunk server serves the chunk's
+// content under it, and decodes and decompresses as needed.
+
+// The sequences of stored chunks are below this.
+inline constexpr uint64_t kViewBit = uint64_t{1} << (ChunkHandle::kSequenceBits - 1);
+
+constexpr ChunkHandle ViewOf(ChunkHandle chunk) { return ChunkHandle(chunk.value() | kViewBit); }
+constexpr ChunkHandle StoredOf(ChunkHandle view) { return ChunkHandle(view.value() & ~kViewBit); }
+constexpr bool IsView(ChunkHandle handle) { return (handle.value() & kViewBit) != 0; }
+
+}  // namespace ballast

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/client.h"
+#include "common/rpc/peers/shardctl_client.h"
+#include "gateway/cluster_backend.h"
+#include "gateway/remote/heartbeat_relay.h"
+#include "protos/master_service.pb.h"
+#include "protos/pool_service.pb.h"
+
+namespace ballast::gateway {
+
+// The routing pool of the messages add_server, remove_server and get_server: one of the cluster's
+// pools, made when the first server is added. The Pools service and whoever follows the
+// specification (docs/internals/protocols/hash_ring.md) route keys in the same way.
+//
+// Concurrency: one call at a time; calls block. Ownership: `controller` outlives it.
+// Failure: the shard controller's errors. NOT_FOUND: no such server.
+class ServerPool {
+ public:
+  ServerPool(ShardctlClient& controller, std::string pool)
+      : controller_(controller), pool_(std::move(pool)) {}
+
+  // A server that is there already keeps its weight unless one is given. Both return the servers
+  // after the change.
+  absl::StatusOr<std::vector<std::string>> AddServer(const std::string& server,
+                                                     std::optional<double> weight);
+  absl::StatusOr<std::vector<std::string>> RemoveServer(const std::string& server);
+  // In the order of preference for the key; empty if there are none.
+  absl::StatusOr<std::vector<std::string>> Route(const std::string& key);
+
+ private:
+  ShardctlClient& controller_;
+  const std::string pool_;
+};
+
+struct ValueStoreOptions {
+  // Keys that begin with this are INVALID_ARGUMENT: they have another use. Empty: all keys are good.
+  std::string reserved_prefix;
+  // Longer values are INVALID_ARGUMENT. Absent: only messages limit them.
+  std::optional<uint64_t> value_bytes_max;
+};
+
+// The values of read, write and cas messages: objects of the cluster, through the client library.
+//
+// Guarantees: each key is linearizable. A write that failed with OUTCOME_UNKNOWN may have
+// happened; any other error means that nothing did.
+// Concurrency: thread-safe; calls block. Ownership: `client` outlives it.
+// Failure, besides the client's: as ClusterBackend says of Read, Write and CompareAndSet;
+// INVALID_ARGUMENT for an object that is no text or too long for a message.
+class ValueStore {
+ public:
+  ValueStore(client::Client& client, ValueStoreOptions options)
+      : client_(client), options_(std::move(options)) {}
+
+  absl::StatusOr<std::string> Read(const std::string& key);
+  absl::Status Write(const std::string& key, const std::string& value);
+  absl::Status CompareAndSet(const std::string& key, const std::string& from,
+                             const std::string& to);
+
+ private:
+  struct VersionedValue {
+    std::string value;
+    uint64_t generation = 0;
+  };
+  absl::Status CheckKey(const std::string& key) const;
+  absl::StatusOr<VersionedValue> Get(const std::string& key);
+  absl::Status Put(const std::string& key, const std::string& value,
+                   std::optional<uint64_t> generation);
+
+  client::Client& client_;
+  const ValueStoreOptions options_;
+};
+
+// What both kinds of backend do in the same way, by RPCs to a cluster that runs: lists of servers,
+// values and the pool. Heartbeats, moves and configurations are left to them.
+class ClientBackend : public ClusterBackend {
+ public:
+  absl::StatusOr<std::vector<ServerRow>> Servers() override;
+  absl::StatusOr<BalanceReport> CheckBalance() override;
+  absl::StatusOr<std::string> Read(const std::string& key) override;
+  absl::Status Write(const std::string& key, const std::string& value) override;
+  absl::Status CompareAndSet(const std::string& key, const std::string& from,
+                             const std::string& to) override;
+  absl::StatusOr<std::vector<std::string>> AddServer(const std::string& server,
+                                                     std::optional<double> weight) override;
+  absl::StatusOr<std::vector<std::string>> RemoveServer(const std::string& server) override;
+  absl::StatusOr<std::vector<std::string>> Route(const std::string& key) override;
+
+ protected:
+  struct Connection {
+    std::unique_ptr<client::Client> client;
+    std::unique_ptr<HeartbeatRelay> relay;
+    std::unique_ptr<ValueStore> values;
+    std::unique_ptr<ServerPool> pool;
+  };
+  // The connection, which then lives as long as the backend. An error: there is none yet.
+  virtual absl::StatusOr<Connection*> Connect() = 0;
+};
+
+// All chunk servers, as the first group's leader sees them. Fails like the client's reads.
+absl::StatusOr<v1::ListServersResponse> ListServers(client::Client& client);
+
+// The timeout of a call that makes so many moves: a good while, and what a slow network needs for
+// each chunk.
+absl::Duration MovesTimeout(size_t moves);
+
+}  // namespace ballast::gateway

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "importer/apply/fields.h"
+#include "protos/admin_identities.pb.h"
+#include "protos/admin_integrations.pb.h"
+#include "protos/admin_ldap.pb.h"
+
+// What a provisioning file asks for (docs/operations/provisioning.md).
+
+namespace ballast::apply {
+
+template <typename Value>
+struct AtLine {
+  Value value;
+  int line = 0;
+};
+
+// An absent setting stays as it is. Texts are the documents of S3, and an empty one removes the setting.
+struct WantedBucket {
+  using Setting = std::optional<AtLine<std::string>>;
+
+  std::string name;
+  int line = 0;
+  Setting versioning;  // "Enabled", "Suspended", or empty for a bucket that never was versioned
+  std::optional<AtLine<bool>> locked;  // true implies versioning == "Enabled"
+  Setting retention;                   // an ObjectLockConfiguration; only if `locked` is true
+  Setting encryption;
+  Setting tags;
+  Setting cors;
+  Setting lifecycle;
+  Setting policy;
+  bool closes_acl = false;  // the bucket's ACL must grant nothing to everybody
+  std::optional<AtLine<uint64_t>> quota_bytes;
+  Setting owner;
+  std::optional<AtLine<std::optional<uint64_t>>> undo_window_ms;  // without a value: the default
+  std::map<std::string, Setting> documents;  // of the settings without a member, by field
+  std::optional<AtLine<v1::admin::RateLimits>> limits;
+  Setting compression;  // "on", "off" or "default"
+  Setting events;       // never empty: a document without rules removes them
+
+  // The document of a setting that has one field, such as "cors".
+  Setting& DocumentOf(absl::string_view field);
+};
+
+struct Document {
+  std::string path;
+  std::vector<WantedBucket> buckets;
+  v1::admin::Identities identities;
+  std::vector<AtLine<v1::admin::PutIntegrationRequest>> integrations;
+  std::vector<AtLine<v1::admin::AttachLdapPoliciesRequest>> ldap_mappings;
+  std::map<std::pair<std::string, std::string>, int> lines;  // of the entries, by kind and name
+  std::vector<std::string> warnings;                         // "FILE:LINE: text"
+};
+
+// Reads the file, with the secrets and policies that it refers to, and checks everything that needs no store.
+//   INVALID_ARGUMENT  a line "FILE:LINE: problem" for each problem; none quotes a secret
+absl::StatusOr<std::shared_ptr<const Document>> ReadDocument(const std::string& path);
+
+// One entry of `buckets`.
+WantedBucket ReadBucketEntry(const Node& node, Problems& problems);
+// One entry of `integrations`, and one of `ldap`.
+v1::admin::PutIntegrationRequest ReadIntegrationEntry(const Node& node, Problems& problems);
+v1::admin::AttachLdapPoliciesRequest ReadLdapEntry(const Node& node, Problems& problems);
+// The field `events` of a bucket.
+WantedBucket::Setting ReadEventRules(const Fields& bucket);
+// The field `limits` of a bucket or a user, with both limits set.
+std::optional<v1::admin::RateLimits> ReadLimits(const Fields& fields);
+
+}  // namespace ballast::apply

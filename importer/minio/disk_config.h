@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "admin/minio/iam_archive.h"
+#include "catalog/config/minio_config.h"
+#include "catalog/keys/vault/vault_wrapping.h"
+#include "client/public/cancellation.h"
+#include "importer/minio/disk_conversion.h"
+#include "importer/minio/disks/data_keys.h"
+#include "importer/minio/disks/deployment.h"
+#include "importer/minio/disks/system_files.h"
+#include "importer/s3/store_import.h"
+#include "replication/transfer/report.h"
+
+namespace ballast::s3::importer {
+
+// The stored configuration and the buckets' event rules on MinIO's disks. What is unreadable or
+// invalid is named as not carried over, and is no error.
+
+// FAILED_PRECONDITION, unless `disks.skips_locked`, if MinIO's configuration or its `variables` have
+//   * a plugin that decided access: the stored policies, which MinIO did not use, may allow more;
+//   * a kind of event or audit target that Ballast lacks;
+//   * a queue with undelivered events.
+absl::Status CheckNothingEnds(const MinioDisks& disks, const config::Values& variables);
+
+// What AdoptConfiguration would do. It only reads.
+absl::StatusOr<config::CarryOver> SurveyConfiguration(const MinioDisks& disks);
+// The same for these settings and variables, and the notification documents of buckets.
+config::CarryOver SurveyConfiguration(const config::Settings& settings,
+                                      const config::Values& variables,
+                                      const std::map<std::string, std::string>& notifications);
+
+// Replaces the store's settings and the rules of the buckets that it has. Call it after the last
+// object was copied, so that no copy causes an event. Idempotent. Adds notes about what the store
+// does not keep. If the conversion `gives_up`, the disks need not be readable.
+absl::Status AdoptConfiguration(client::Client& client, const MinioDisks& disks, bool gives_up,
+                                std::vector<std::string>& notes);
+
+// Reads .minio.sys/config/iam. A file that cannot be read is a failure in `report`. If it may have
+// restricted somebody, the result is empty.
+//   PERMISSION_DENIED   also if the root user and password of `disks` do not decrypt a file
+//   UNAVAILABLE, CANCELLED
+absl::StatusOr<api::Identities> ReadDiskIdentities(const minio::Deployment& deployment,
+                                                   const MinioDisks& disks, Report& report,
+                                                   const client::Cancellation& cancel);
+
+// The defaults if MinIO has stored none. Any error means that it is unreadable.
+absl::StatusOr<minio::ServerConfig> ReadServerConfig(const minio::Deployment& deployment,
+                                                     const MinioDisks& disks);
+
+// Notes the stored settings unless `is_adopted`, and disables the root user's service accounts
+// unless MinIO is known to have accepted them.
+void ApplyServerConfig(const minio::Deployment& deployment, const MinioDisks& disks,
+                       bool is_adopted, api::Identities& identities, Report& report);
+
+// What an import does with MINIO_KMS_SECRET_KEY besides opening objects.
+
+// What opens the objects. It must not outlive `disks`.
+minio::MasterKeys MasterKeysOf(const minio::Deployment& deployment, const MinioDisks& disks);
+
+// Decrypts the object `key` of .minio.sys. Requires: minio::IsSealedByKeyService(file). UNIMPLEMENTED
+// for a wrong or missing key; DATA_LOSS. Pure.
+absl::StatusOr<std::string> OpenSealedFile(absl::string_view kms_secret_key, absl::string_view key,
+                                           absl::string_view file);
+
+// PERMISSION_DENIED if MinIO's configuration shows that the key of `disks` is wrong, or that it is
+// missing and that is not accepted.
+absl::Status CheckMasterKey(const minio::Deployment& deployment, const MinioDisks& disks);
+// The same for the failures of a survey, since a MinIO that got its key later has a plain configuration.
+absl::Status CheckNothingLocked(const Report& survey, const MinioDisks& disks);
+
+// FAILED_PRECONDITION unless the destination is known to protect objects, and with `with_secrets` also
+// secret keys, by a key that is not on its disks. `admin` may be null.
+absl::Status CheckDestinationKey(const AdminCall& admin, bool with_secrets);
+
+// Opens the data keys of a MinIO that used Vault without KES (docs/internals/formats/minio_disk.md#encryption).
+// Thread-safe.
+class MinioVault {
+ public:
+  // Runs an attempt, and may repeat it while it is UNAVAILABLE.
+  using Retry = std::function<absl::Status(absl::FunctionRef<absl::Status()>)>;
+
+  explicit MinioVault(keys::VaultAccess access, Retry retry = nullptr);
+
+  // Uses MinIO's `stored` settings only if the variables name no Vault. It must not outlive this object.
+  minio::MasterKeys::Vault Opener(const config::Settings& stored);
+  bool has_opened_a_key() const { return has_opened_; }
+
+ private:
+  absl::StatusOr<std::string> Decrypt(vault::Transit& transit, const std::string& name,
+                                      const std::string& context, const std::string& sealed);
+
+  const keys::VaultAccess access_;
+  const Retry retry_;
+  std::atomic<bool> has_opened_ = false;
+};
+
+}  // namespace ballast::s3::importer

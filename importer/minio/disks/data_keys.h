@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "importer/minio/disks/byte_stream.h"
+
+namespace ballast::s3::importer::minio {
+
+// The keys that MinIO's master key wraps (docs/internals/formats/minio_disk.md#encryption).
+
+// Every error about a wrong or missing master key names it.
+inline constexpr char kMasterKeyVariable[] = "MINIO_KMS_SECRET_KEY";
+
+// The same for Vault.
+inline constexpr char kVaultVariables[] = "MINIO_KMS_VAULT_*";
+
+struct MasterKeys {
+  // Takes the key's name, the context and the ciphertext. FAILED_PRECONDITION: it does not open.
+  using Vault = std::function<absl::StatusOr<std::string>(const std::string&, const std::string&,
+                                                          const std::string&)>;
+
+  MasterKeys(std::string text) : secret_key(std::move(text)) {}
+  MasterKeys(const char* text) : secret_key(text) {}
+
+  std::string secret_key;  // NAME:BASE64, or empty
+  Vault vault;             // may be null
+};
+
+// Whether Vault could not be asked, which says nothing about the object.
+bool IsVaultFailure(const absl::Status& status);
+
+using KeyContext = std::map<std::string, std::string>;
+// The exact bytes that a data key is bound to.
+std::string ContextText(const KeyContext& context);
+
+// Requires: a key of 32 bytes and an input of 16.
+std::string HChaCha20(absl::string_view key, absl::string_view input);
+
+// UNIMPLEMENTED, naming `key_id`, if no key opens `sealed`; or see IsVaultFailure.
+absl::StatusOr<std::string> OpenDataKey(const MasterKeys& keys, absl::string_view key_id,
+                                        const std::string& sealed, const KeyContext& context);
+
+// The header of a file for which IsSealedByKeyService holds.
+struct SealedFile {
+  std::string key;
+  std::string nonce;
+  bool is_aes = true;
+  absl::string_view fragments;  // within the file
+};
+// `key` is the file's in .minio.sys. DATA_LOSS, and the error of OpenDataKey.
+absl::StatusOr<SealedFile> OpenFileHeader(absl::string_view kms_secret_key, absl::string_view key,
+                                          absl::string_view file);
+
+// Empty if it is malformed.
+std::string FromBase64(absl::string_view text);
+
+// MinIO's encrypted streams, DARE 2.0 (docs/internals/formats/minio_disk.md#encryption). Pure.
+
+inline constexpr size_t kCipherKeyBytes = 32;
+
+// The values are those of the format.
+enum class Aead : uint8_t { kAes256Gcm = 0, kChaCha20Poly1305 = 1 };
+
+// `sealed` ends with its tag. False, and `plain` must not be used, unless it is authentic.
+[[nodiscard]] bool OpenAead(Aead cipher, absl::string_view key, absl::string_view nonce,
+                            absl::string_view associated, absl::string_view sealed,
+                            std::string& plain);
+
+// Yields only authentic packages, and fails if the stream ends before its last one. DATA_LOSS.
+ByteStream Decrypted(std::string key, ByteStream stored);
+
+// Absent if no stream has this size.
+std::optional<uint64_t> DecryptedSize(uint64_t stored_bytes);
+
+}  // namespace ballast::s3::importer::minio

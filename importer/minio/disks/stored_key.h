@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "importer/minio/disks/deployment.h"
+#include "importer/minio/disks/xl_meta.h"
+
+namespace ballast::s3::importer::minio {
+
+// Which versions a key has, given what its disks say. Pure.
+
+class DiskFiles;
+
+// What one disk has of a key.
+struct DiskCopy {
+  std::string directory;
+  std::set<std::string> subdirectories;
+  absl::StatusOr<std::vector<Record>> records;  // as from ParseXlMeta
+};
+
+// Where one disk has its shards of a version.
+struct ShardSource {
+  uint32_t index = 0;
+  std::string directory;  // of the part files; empty if the shards are inline
+  absl::string_view inline_shards;
+};
+
+struct Version {
+  Record record;                    // with an empty id if no record can be read
+  std::vector<ShardSource> shards;  // by index, each at most once
+  // UNIMPLEMENTED for a format that cannot be read, DATA_LOSS for a version on too few disks.
+  absl::Status problem;
+  // So many disks that work do not have it that it may be the remains of a deletion.
+  bool is_dangling = false;
+  DiskFiles* files = nullptr;  // through which its shards are read
+};
+
+struct Versions {
+  std::vector<Version> versions;  // oldest first
+  // Ids that most disks have dropped or never got, so MinIO does not serve them either.
+  std::vector<std::string> stale_ids;
+};
+
+// `copies` are those of one set of `set_size` disks, of which `absent` work and do not have the key. The
+// result refers to their files.
+Versions ResolveSet(absl::Span<const DiskCopy* const> copies, size_t set_size, size_t absent);
+
+// The versions of the first readable copy, without shards, as if the other disks agreed.
+Versions ResolvePartialSet(absl::Span<const DiskCopy* const> copies);
+
+// Counts the remains of deletions among the stale versions, as MinIO does.
+void DropDangling(Versions& found);
+
+// Adds what another pool has of the same key. Of two versions with one id, the newer stays.
+void MergeVersions(Versions more, Versions& all);
+
+inline constexpr char kMetaFile[] = "xl.meta";
+// What xl.meta is renamed to before a key's files are deleted.
+inline constexpr char kConsumedMetaFile[] = "xl.meta.consumed";
+
+// What all disks have in the directory of one key.
+struct StoredKey {
+  struct MetaFile {
+    bool is_consumed = false;
+    std::string bytes;
+    DiskCopy copy;  // refers to `bytes`
+  };
+
+  std::string key;
+  std::string path;               // below the bucket
+  std::vector<Version> versions;  // oldest first; they refer to `files`
+  bool has_stale_versions = false;
+  // Its deletion has begun on all disks. It then has no versions.
+  bool is_consumed = false;
+  std::vector<std::string> notes;  // about files that are not part of a version
+  std::list<MetaFile> files;
+  std::vector<std::string> directories;  // on each disk that has it
+  DiskFiles* disks = nullptr;
+  std::string bucket = {};
+};
+
+using SetIndexes = absl::InlinedVector<uint32_t, 4>;  // into Deployment::sets
+SetIndexes AllSets(const Deployment& deployment);
+
+struct KeyDirectory {
+  std::shared_ptr<const StoredKey> stored;
+  std::map<std::string, SetIndexes> children;  // by name, without data directories
+};
+
+// Reads BUCKET/PATH on the disks of `sets`. The faults of disks become problems of versions.
+// PERMISSION_DENIED, UNAVAILABLE. Thread-safe.
+absl::StatusOr<KeyDirectory> LoadDirectory(const Deployment& deployment, const SetIndexes& sets,
+                                           const std::string& bucket, const std::string& path);
+
+// The same for a key, on all disks.
+absl::StatusOr<std::shared_ptr<const StoredKey>> LoadKey(const Deployment& deployment,
+                                                         const std::string& bucket,
+                                                         const std::string& key);
+
+std::string KeyOfPath(absl::string_view path);
+
+// A version's metadata in the terms of S3. Pure.
+
+bool IsEncryptedRecord(const Record& record);
+
+// x-amz-checksum-* and x-amz-checksum-type; none if the record has no checksum of a known form.
+Metadata ChecksumHeaders(const Record& record);
+
+// Empty if there is none.
+absl::string_view ValueOf(const Metadata& metadata, const std::string& name);
+
+}  // namespace ballast::s3::importer::minio

@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+# The command-line client.
+
+ballast_library(ballast_logic
+  SOURCES
+    cli_options.cc command.cc
+    buckets/settings.cc
+    cluster/cluster_verbs.cc cluster/group_verbs.cc cluster/protection_verb.cc cluster/server_arguments.cc
+    cluster/server_verbs.cc
+    objects/folder_transfer.cc objects/object_verbs.cc objects/s3_names.cc objects/version_list.cc
+    output/group_text.cc output/json_output.cc output/progress_bar.cc output/protection_text.cc
+    output/status_summary.cc output/text_output.cc output/upgrade_text.cc
+  DEPS importer_logic)
+target_compile_options(ballast_logic PRIVATE -O1)
+
+if(BALLAST_GRPC)
+  ballast_library(ballast_command
+    SOURCES
+      commands.cc
+      buckets/setting_verbs.cc
+      connection/admin_clients.cc
+      machines/backup_verbs.cc machines/hold_verb.cc machines/node_verbs.cc machines/security_verbs.cc
+      objects/encrypting_path.cc objects/endpoint_objects.cc objects/view_urls.cc
+      s3/apply_verb.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/endpoint_buckets.cc s3/integration_verbs.cc
+      s3/trace_verb.cc s3/undo_verbs.cc
+      s3/copies/destination_verbs.cc s3/copies/import_verb.cc s3/copies/replicate_verbs.cc
+      s3/copies/restore_verb.cc s3/copies/switch_verbs.cc s3/copies/temporary_key.cc
+      s3/identity/access_verbs.cc s3/identity/identity_change_verbs.cc s3/identity/ldap_verbs.cc
+    DEPS ballast_logic importer)
+  target_compile_options(ballast_command PRIVATE -O1)
+
+  ballast_binary(ballast SOURCES main.cc DEPS ballast_command)
+  # Scripts start it once for each object. The servers keep the shared libraries, and so the system's updates of them.
+  if(BALLAST_HAS_LLD AND NOT BALLAST_SANITIZE)
+    set_target_properties(ballast PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/link_archives.sh)
+    target_sources(ballast PRIVATE libraries_on_demand.cc)
+    list(GET LDAP_LINK_LIBRARIES 0 ldap)  # distributions name it differently
+    execute_process(COMMAND ${CMAKE_READELF} --dynamic ${ldap} OUTPUT_VARIABLE section COMMAND_ERROR_IS_FATAL ANY)
+    string(REGEX MATCH "\\[(libldap[-_.0-9a-z]+)\\]" soname "${section}")
+    set_property(SOURCE libraries_on_demand.cc PROPERTY COMPILE_DEFINITIONS BALLAST_LDAP_SONAME="${CMAKE_MATCH_1}")
+    target_link_libraries(ballast PRIVATE ${CMAKE_DL_LIBS})
+  endif()
+endif()

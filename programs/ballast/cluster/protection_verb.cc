@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "admin/message_json.h"
+#include "admin/request_checks.h"
+#include "client/health/protection.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "common/types/chunks/erasure_profile.h"
+#include "programs/ballast/command.h"
+#include "programs/ballast/output/protection_text.h"
+#include "programs/ballast/output/text_output.h"
+#include "programs/ballast/verbs.h"
+#include "protos/admin_cluster.pb.h"
+#include "protos/admin_s3.pb.h"
+#include "protos/admin_space.pb.h"
+
+namespace ballast::client {
+
+// The subcommand `protection`.
+
+namespace {
+
+constexpr int kPollsPerProgressNote = 20;
+
+struct ProtectionFlags {
+  std::string bucket;
+  FlagText survive;
+  FlagText erasure;
+  bool inherit = false;
+  bool wait = false;
+
+  bool sets() const { return survive.has_value() || erasure.has_value(); }
+};
+
+absl::StatusOr<api::SetProtectionRequest> RequestOf(const ProtectionFlags& flags) {
+  api::SetProtectionRequest request;
+  if (!flags.bucket.empty()) request.set_bucket(flags.bucket);
+  if (flags.erasure.has_value()) request.set_erasure(*flags.erasure);
+  if (flags.survive.has_value()) {
+    ASSIGN_OR_RETURN(const uint64_t count, ParseCount("--survive", *flags.survive));
+    request.set_survive(std::min<uint64_t>(count, UINT32_MAX));
+  }
+  request.set_inherit(flags.inherit);
+  return request;
+}
+
+absl::Status CheckProtection(const ProtectionFlags& flags, const std::set<std::string>& given) {
+  if (given.contains("BUCKET") && flags.bucket.empty()) return Misuse("BUCKET is empty");
+  ASSIGN_OR_RETURN(const api::SetProtectionRequest request, RequestOf(flags));
+  return flags.sets() || flags.inherit ? admin::CheckProtectionRequest(request) : absl::OkStatus();
+}
+
+absl::StatusOr<api::ProtectionReport> GetOrSetProtection(Command& command,
+                                                         const ProtectionFlags& flags) {
+  if (!flags.sets() && !flags.inherit) {
+    api::GetProtectionRequest request;
+    request.set_bucket(flags.bucket);
+    return command.Call<api::ProtectionReport>(request);
+  }
+  ASSIGN_OR_RETURN(const api::SetProtectionRequest request, RequestOf(flags));
+  return command.Call<api::ProtectionReport>(request);
+}
+
+// The settings do not record who chose the number of copies. Only a profile K+M limits it.
+bool RisesWithMachines(const ProtectionFlags& flags) {
+  return flags.bucket.empty() && (flags.survive == "0" || flags.survive == "1") &&
+         !ErasureProfile::Parse(flags.erasure.value_or("")).has_value();
+}
+
+absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
+  ASSIGN_OR_RETURN(api::ProtectionReport report, GetOrSetProtection(command, flags));
+  if (!command.options.quiet && !command.options.json && flags.survive == "0") {
+    Note(
+        "with --survive 0, data is lost with any disk, and 'ballast machine may-stop' refuses a "
+        "machine that holds some of it");
+  }
+  if (!command.options.quiet && !command.options.json && RisesWithMachines(flags)) {
+    Note(
+        "as machines join, ballastd raises this to 1 with two machines and to 2 with three or "
+        "more, unless it runs with --replicas");
+  }
+  if (flags.wait) {
+    int polls = 0;
+    const absl::Status ended = command.Follow<api::ProtectionReport>(
+        api::WatchProtectionRequest(), [&](const api::ProtectionReport& latest) {
+          report = latest;
+          const std::string progress = ConversionText(report.state());
+          if (polls++ % kPollsPerProgressNote == 0 && !progress.empty() && command.notes_wanted())
+            Note(progress);
+          return absl::OkStatus();
+        });
+    if (absl::IsCancelled(ended))
+      return absl::CancelledError("stopped waiting; the conversion continues");
+    RETURN_IF_ERROR(ended);
+  }
+  return PrintEither(command, report, ProtectionText({report.settings(), report.state()}));
+}
+
+}  // namespace
+
+void AddProtectionVerb(Verbs& verbs) {
+  const auto flags = std::make_shared<ProtectionFlags>();
+  verbs
+      .Add(
+          "protection", "Show or change how many failures data survives, and its erasure coding",
+          [flags](Command& command) { return RunProtection(command, *flags); },
+          [flags](const std::set<std::string>& given) { return CheckProtection(*flags, given); })
+      .Positional("BUCKET", &flags->bucket, "Change this bucket instead of the default", false)
+      .String("--survive", &flags->survive,
+              "Lost disks to survive, 0 to 4; without --erasure, the setting becomes auto unless "
+              "it is compact and that gives this number")
+      .Environment("")
+      .String("--erasure", &flags->erasure,
+              "compact (survive as many machines as the metadata), auto (as many as replicas "
+              "would), off (replicas), or K+M such as 4+2")
+      .Environment("")
+      .Bool("--inherit", &flags->inherit, "Let the bucket follow the default again")
+      .Environment("")
+      .Bool("--wait", &flags->wait, "Wait until stored data has been converted")
+      .Footer(
+          "Stored data is converted in the background. Objects with a requested "
+          "number of replicas stay replicated. Example: ballast protection --survive 2");
+}
+
+// The subcommand `space`.
+
+namespace {
+
+constexpr size_t kLargestBucketsShown = 5;
+
+std::string SpaceCount(uint64_t count, absl::string_view noun) {
+  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
+}
+
+void AddDiskUseRows(const api::DiskUse& use, const v1::Capacity& capacity, Table& table) {
+  table.Row({"being freed", FormatBytes(use.freeing_bytes())});
+  table.Row({"redundancy", FormatBytes(use.redundancy_bytes())});
+  table.Row({"metadata", FormatBytes(use.metadata_bytes())});
+  if (use.quarantined_bytes() > 0) {
+    table.Row({"quarantine", FormatBytes(use.quarantined_bytes()),
+               "not in the restored metadata; see 'ballast status'"});
+  }
+  if (use.compression_saved_bytes() > 0) {
+    table.Row({"saved by compression", "-" + FormatBytes(use.compression_saved_bytes())});
+  }
+  if (use.missing_bytes() > 0) {
+    table.Row({"on missing disks", "-" + FormatBytes(use.missing_bytes())});
+  }
+  table.Row({""});
+  table.Row({"used by Ballast", FormatBytes(use.store_bytes())});
+  table.Row({"other files", FormatBytes(use.other_bytes()), "with what the file systems reserve"});
+  std::vector<std::string> free = {"free", FormatBytes(use.free_bytes())};
+  if (capacity.has_usable_bytes()) {
+    free.push_back(FormatBytes(capacity.usable_bytes()) + " of new objects fit");
+  }
+  table.Row(free);
+  std::vector<std::string> total = {"total", FormatBytes(use.total_bytes())};
+  if (use.missing_disks() > 0) {
+    total.push_back("without " + SpaceCount(use.missing_disks(), "missing disk"));
+  }
+  table.Row(total);
+}
+
+std::string SpaceTableText(const api::Space& space, const v1::Capacity& capacity) {
+  std::string objects = SpaceCount(space.objects(), "object");
+  if (space.has_buckets()) absl::StrAppend(&objects, ", ", SpaceCount(space.buckets(), "bucket"));
+  Table table({Table::Align::kLeft, Table::Align::kRight, Table::Align::kLeft});
+  table.Row({"current data",
+             (space.unsized_objects() > 0 ? "at least " : "") + FormatBytes(space.object_bytes()),
+             objects});
+  table.Row({"old versions", FormatBytes(space.noncurrent_bytes()),
+             SpaceCount(space.noncurrent_versions(), "version")});
+  table.Row({"kept for undo", FormatBytes(space.undo_bytes()),
+             SpaceCount(space.undo_objects(), "object")});
+  table.Row(
+      {"open uploads", FormatBytes(space.upload_bytes()), SpaceCount(space.uploads(), "upload")});
+  if (!space.has_disks())
+    return table.ToString() + "\nsome disks have not reported their use yet\n";
+  AddDiskUseRows(space.disks(), capacity, table);
+  return table.ToString();
+}
+
+std::string LargestBucketsText(const api::ListBucketsResponse& all) {
+  const auto size_of = [](const api::Bucket* bucket) {
+    return bucket->used_bytes() + bucket->undo().deleted_bytes();
+  };
+  std::vector<const api::Bucket*> largest;
+  for (const api::Bucket& bucket : all.buckets()) {
+    if (size_of(&bucket) > 0) largest.push_back(&bucket);
+  }
+  if (largest.empty()) return "";
+  std::ranges::stable_sort(largest, std::ranges::greater(), size_of);
+  largest.resize(std::min(largest.size(), kLargestBucketsShown));
+  constexpr Table::Align kFigure = Table::Align::kRight;
+  Table table({Table::Align::kLeft, kFigure, kFigure, kFigure, kFigure, kFigure});
+  table.Row({"LARGEST BUCKETS", "OBJECTS", "CURRENT", "OLD VERSIONS", "UNDO", "UPLOADS"});
+  for (const api::Bucket* const bucket : largest) {
+    table.Row({bucket->name(), absl::StrCat(bucket->objects()), FormatBytes(bucket->object_bytes()),
+               FormatBytes(bucket->noncurrent_bytes()), FormatBytes(bucket->undo().deleted_bytes()),
+               FormatBytes(bucket->upload_bytes())});
+  }
+  return "\n" + table.ToString();
+}
+
+absl::Status RunSpace(Command& command) {
+  ASSIGN_OR_RETURN(const auto status,
+                   command.Call<api::GetStatusResponse>(api::GetStatusRequest()));
+  if (!status.has_space()) {
+    if (status.has_outage()) return admin::FromError(status.outage());
+    return absl::UnavailableError(
+        "not every master has reported its totals; one may be busy or moving a shard");
+  }
+  RETURN_IF_ERROR(
+      PrintEither(command, status.space(), SpaceTableText(status.space(), status.capacity())));
+  if (command.options.json || status.has_outage()) return absl::OkStatus();
+  const auto buckets = command.Call<api::ListBucketsResponse>(api::ListBucketsRequest());
+  if (absl::IsPermissionDenied(buckets.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(buckets.status());
+  return Print(LargestBucketsText(*buckets));
+}
+
+}  // namespace
+
+void AddSpaceVerb(Verbs& verbs) {
+  verbs.Add("space", "Show what is stored, and what takes the space of the disks", RunSpace)
+      .Footer("For all buckets, see 'ballast bucket list'.\nExample: ballast space");
+}
+
+}  // namespace ballast::client

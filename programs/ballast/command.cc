@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "programs/ballast/command.h"
+
+#include <unistd.h>
+
+#include "absl/strings/str_cat.h"
+#include "admin/command_json.h"
+#include "client/public/sink.h"
+#include "common/base/check.h"
+#include "common/base/printable.h"
+#include "common/cli/descriptors.h"
+
+namespace ballast::client {
+
+void Command::CheckResponseType(const admin::Message& request, const admin::Message& response) {
+  CHECK(admin::Method::Of(request).descriptor().output_type() == response.GetDescriptor())
+      << request.GetTypeName();
+}
+
+absl::Status Command::CallInto(const admin::Message& request, admin::Message& response) {
+  CheckResponseType(request, response);
+  RETURN_IF_ERROR(admin->Invoke(request, [&response](const admin::Message& received) {
+    response.CopyFrom(received);
+    return absl::OkStatus();
+  }));
+  for (const std::string& warning : admin::WarningsOf(response)) Note(warning);
+  return absl::OkStatus();
+}
+
+bool Command::notes_wanted() const { return !options.quiet && ::isatty(STDERR_FILENO) != 0; }
+
+absl::Status PrintBytes(absl::string_view bytes) {
+  const int error = WriteAll(STDOUT_FILENO, bytes);
+  return error == 0 ? absl::OkStatus() : WriteError("standard output", error);
+}
+
+absl::Status Print(absl::string_view text) { return PrintBytes(PrintableLines(text)); }
+
+void Complain(absl::string_view text) { WriteAll(STDERR_FILENO, PrintableLines(text)); }
+
+void Note(absl::string_view text) {
+  Complain(absl::StrCat("ballast: ", PrintableText(text), "\n"));
+}
+
+absl::Status PrintEither(const Command& command, const std::string& json, const std::string& text) {
+  return Print(command.options.json ? json + "\n" : text);
+}
+
+absl::Status PrintEither(const Command& command, const google::protobuf::Message& json,
+                         const std::string& text) {
+  if (!command.options.json) return Print(text);
+  const std::string lines = admin::CommandJson(json);
+  return Print(lines.empty() ? "" : lines + "\n");
+}
+
+}  // namespace ballast::client

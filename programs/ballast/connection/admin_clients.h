@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "admin/contract.h"
+#include "programs/ballast/cli_options.h"
+#include "programs/ballast/command.h"
+#include "replication/transfer/remote_store.h"
+
+namespace ballast::client {
+
+// For a command with a client. A change is made by a ballastd, which has the audit log. What only
+// reads, and everything in a cluster where no server offers the service, runs in this process. `patience` is
+// how long the controllers may be without a leader.
+std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command, absl::Duration patience);
+
+// For a command with an endpoint. `patience` is how long it may be unreachable.
+std::shared_ptr<AdminClient> MakeEndpointAdmin(Command& command, absl::Duration patience);
+
+// Whether an error of the latter says that something responded which is not the admin API.
+bool IsForeignResponse(const absl::Status& status);
+
+// Whether a call that lost its connection may be made again. `responded`: its stream had begun.
+inline bool MayRepeat(const admin::Method& method, bool responded) {
+  return method.repeatable() &&
+         (!responded || absl::StartsWith(method.name(), "Watch") || method.name() == "Backup");
+}
+
+// The error for one that may not.
+inline absl::Status LostCall(const admin::Method& method, const absl::Status& status) {
+  return method.audited() ? absl::UnavailableError(absl::StrCat(
+                                "the change may or may not have been made: ", status.message()))
+                          : status;
+}
+
+// The value of an environment variable; empty if it has none.
+using Variables = std::function<std::string(const char* name)>;
+
+// The settings of one profile in a file of the AWS tools; none if the file has no such section.
+std::optional<std::map<std::string, std::string>> ParseProfile(absl::string_view text,
+                                                               const std::string& profile);
+
+// Requires: `url` passes CheckStoreUrl.
+bool IsLoopbackUrl(absl::string_view url);
+
+// The endpoint and the key that the flags, the variables AWS_* and the profiles name, in that order.
+// A profile that --profile names precedes the variables. INVALID_ARGUMENT says what is missing.
+absl::StatusOr<s3::importer::StoreOptions> FindEndpoint(const CliOptions& options,
+                                                        const Variables& variables);
+
+}  // namespace ballast::client

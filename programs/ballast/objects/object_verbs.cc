@@ -1,0 +1,562 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <unistd.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "catalog/protocol/version_ids.h"
+#include "client/object/object_lister.h"
+#include "client/object/replica_counts.h"
+#include "client/object/versions.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/types/chunks/erasure_profile.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "common/types/objects/buckets.h"
+#include "common/types/objects/encryption_names.h"
+#include "common/types/objects/key.h"
+#include "programs/ballast/command.h"
+#include "programs/ballast/objects/folder_transfer.h"
+#include "programs/ballast/objects/object_path.h"
+#include "programs/ballast/objects/s3_names.h"
+#include "programs/ballast/objects/version_list.h"
+#include "programs/ballast/output/json_output.h"
+#include "programs/ballast/output/progress_bar.h"
+#include "programs/ballast/output/text_output.h"
+#include "programs/ballast/verbs.h"
+
+// put, get, cp, replicas, ls, stat, rm.
+
+namespace ballast::client {
+namespace {
+
+// Objects fetched and printed at once by ls.
+constexpr size_t kListStep = 1000;
+constexpr char kNoBucketHelp[] = "Allow a key outside all buckets, which S3 clients do not see";
+
+// What a person is told of bytes that were stored as `key`.
+void NoteStored(const Command& command, absl::string_view verb, const std::string& key,
+                const PutResult& result, absl::Duration took) {
+  if (result.least_replicas < result.wanted_replicas) {
+    Note(absl::StrCat("warning: ", PrintableKey(key), ": some chunks have ", result.least_replicas,
+                      " of ", result.wanted_replicas,
+                      " wanted copies; 'ballast disk list' shows why"));
+  }
+  if (command.notes_wanted()) {
+    Note(absl::StrCat(verb, " ", PrintableKey(key), ": ", RateText(result.size_bytes, took),
+                      ", generation ", result.generation));
+  }
+}
+
+// What put, get and cp have in common: the time and a progress bar, which is gone when `run` has ended.
+template <typename Options, typename Run>
+auto Transfer(Command& command, const std::string& key, bool with_bar, Options& options,
+              absl::Duration* took, Run run) {
+  Progress progress;
+  options.progress = &progress;
+  const SteadyTime begin = RealClock().SteadyNow();
+  const ProgressBar bar(with_bar && command.notes_wanted(), key, progress);
+  auto result = run();
+  *took = RealClock().SteadyNow() - begin;
+  return result;
+}
+
+absl::Status RunPut(Command& command) {
+  const CliOptions& options = command.options;
+  RETURN_IF_ERROR(CheckInsideBucket(command, options.recursive ? options.key + "/" : options.key));
+  if (options.recursive) return PutFolder(command);
+  std::unique_ptr<Source> source;
+  if (options.file == "-") {
+    ASSIGN_OR_RETURN(source, MakeDescriptorSource(STDIN_FILENO, "standard input"));
+  } else {
+    ASSIGN_OR_RETURN(source, OpenFileSource(options.file));
+  }
+  PutOptions put = PutOptionsOf(command);
+  absl::Duration took;
+  ASSIGN_OR_RETURN(const PutResult result, Transfer(command, options.key, true, put, &took, [&] {
+                     return command.objects->Put(options.key, *source, put);
+                   }));
+  NoteStored(command, "stored", options.key, result, took);
+  return PrintEither(command, PutJson(options.key, result, took), "");
+}
+
+absl::Status RunGet(Command& command) {
+  const CliOptions& options = command.options;
+  if (options.recursive) {
+    return GetFolder(command);
+  }
+  std::unique_ptr<Sink> sink;
+  if (options.file == "-") {
+    sink = MakeDescriptorSink(STDOUT_FILENO, "standard output");
+  } else {
+    ASSIGN_OR_RETURN(sink, CreateFileSink(options.file));
+  }
+  GetOptions get = GetOptionsOf(command);
+  // A bar over bytes that go to the same terminal would spoil both.
+  const bool to_terminal = options.file == "-" && ::isatty(STDOUT_FILENO) != 0;
+  absl::Duration took;
+  ASSIGN_OR_RETURN(const GetResult result,
+                   Transfer(command, options.key, !to_terminal, get, &took,
+                            [&] { return command.objects->Get(options.key, *sink, get); }));
+  if (command.notes_wanted() && options.file != "-") {
+    Note(absl::StrCat("read ", PrintableKey(options.key), " into ", options.file, ": ",
+                      RateText(result.delivered_bytes, took)));
+  }
+  return PrintEither(command, GetJson(result, options.file, took), "");
+}
+
+absl::Status RunCp(Command& command) {
+  const CliOptions& options = command.options;
+  RETURN_IF_ERROR(CheckInsideBucket(command, options.target_key));
+  CopyOptions copy;
+  copy.replicas = options.replicas;
+  copy.if_generation_match = options.if_generation_match;
+  copy.cancel = &command.cancel;
+  absl::Duration took;
+  ASSIGN_OR_RETURN(const CopyResult result,
+                   Transfer(command, options.target_key, true, copy, &took, [&] {
+                     return command.objects->Copy(options.key, options.target_key, copy);
+                   }));
+  NoteStored(command, "copied to", options.target_key, result.put, took);
+  return PrintEither(command, CopyJson(options.key, options.target_key, result, took), "");
+}
+
+absl::Status RunReplicas(Command& command) {
+  const CliOptions& options = command.options;
+  api::SetReplicasRequest request;
+  request.set_key(options.key);
+  request.set_prefix(options.key_is_prefix);
+  request.set_replicas(options.replicas);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::SetReplicasResponse>(request));
+  if (!response.prefix())
+    return PrintEither(command, ReplicasJson(options.key, options.replicas), "");
+  const PrefixReplicas done{response.objects(), response.inline_objects()};
+  std::string text = absl::StrCat(
+      done.objects, done.objects == 1 ? " object" : " objects", " set to ",
+      options.replicas == 0
+          ? "the store's setting"
+          : absl::StrCat(options.replicas, options.replicas == 1 ? " copy" : " copies"));
+  if (done.inline_objects > 0) {
+    absl::StrAppend(&text, "; ", done.inline_objects,
+                    " skipped (inline, stored with the metadata)");
+  }
+  return PrintEither(command, PrefixReplicasJson(options.key, options.replicas, done), text + "\n");
+}
+
+absl::Status RunLs(Command& command) {
+  const CliOptions& options = command.options;
+  if (options.versions) return ListVersions(command);
+  ListOptions list;
+  list.prefix = options.prefix;
+  list.start_after = options.start_after;
+  list.delimiter = options.delimiter;
+  list.as_of = command.as_of;
+  list.cancel = &command.cancel;
+  ObjectLister lister = command.client->Lister(list);
+  // What is copied from a terminal goes into a shell; what a program reads is lines.
+  const auto shown = ::isatty(STDOUT_FILENO) != 0 ? ShellWord : PrintableKey;
+  const bool with_reserved = IsReservedKey(options.prefix);
+  uint64_t left = options.limit == 0 ? UINT64_MAX : options.limit;
+  while (left > 0) {
+    const size_t step = std::min<uint64_t>(left, kListStep);
+    ASSIGN_OR_RETURN(auto objects, lister.Next(step));
+    std::string text;
+    for (v1::ObjectInfo& object : objects) {
+      if (!command.view.empty())
+        object.mutable_key()->replace(0, object.key().find('/'), command.view);
+      if (!with_reserved && IsReservedKey(object.key())) {
+        continue;
+      }
+      --left;
+      object = command.objects->Shown(object);
+      if (options.null) {
+        text.append(object.key()).push_back('\0');
+      } else if (options.json) {
+        absl::StrAppend(&text, ObjectJson(object), "\n");
+      } else if (options.long_form) {
+        text += ObjectLine(object, shown(object.key()));
+      } else {
+        absl::StrAppend(&text, shown(object.key()), "\n");
+      }
+    }
+    RETURN_IF_ERROR(options.null ? PrintBytes(text) : Print(text));
+    if (objects.size() < step) {
+      break;
+    }
+  }
+  return absl::OkStatus();
+}
+
+std::string LayoutOfChunk(const v1::ChunkInfo& chunk) {
+  const ErasureProfile profile = ErasureProfile::Of(chunk.stripe());
+  if (chunk.has_stripe() && profile.coded()) return profile.ToString();
+  return chunk.assemblers().empty() ? kReplicasLayout : kBundleLayout;
+}
+
+absl::Status RunStat(Command& command) {
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object,
+                   Versions(*command.client, &command.cancel)
+                       .Stat(command.options.key, command.options.version_id, command.as_of));
+  // Without its chunks, the rest is still shown.
+  std::set<std::string> layouts;
+  uint64_t offset = 0;
+  uint64_t saved_bytes = 0;
+  while (object.chunk_count() > 0 && offset < object.size_bytes()) {
+    const auto located = command.client->metadata().GetStoredLayout(
+        command.options.key, command.options.version_id, command.control(), offset, command.as_of);
+    if (!located.ok() || located->object().generation() != object.generation() ||
+        located->chunks().empty()) {
+      saved_bytes = 0;
+      break;
+    }
+    for (const v1::ChunkInfo& chunk : located->chunks()) {
+      layouts.insert(LayoutOfChunk(chunk));
+      offset += chunk.length_bytes();
+      if (chunk.has_stored()) saved_bytes += chunk.length_bytes() - chunk.stored().length_bytes();
+    }
+  }
+  const uint64_t compressed_bytes = saved_bytes == 0 ? 0 : object.size_bytes() - saved_bytes;
+  const v1::ObjectInfo shown = command.objects->Shown(object);
+  return PrintEither(command, ObjectJson(shown, layouts, compressed_bytes),
+                     ObjectText(shown, layouts, compressed_bytes));
+}
+
+// Says of each key what happened: a failure does not keep the others from being removed.
+absl::Status RunRm(Command& command) {
+  std::vector<Deletion> operations;
+  for (const std::string& key : command.options.keys) {
+    Deletion operation;
+    operation.version_id = command.options.version_id;
+    operation.bypass_governance = command.options.bypass_governance;
+    operation.key = key;
+    operation.if_generation_match = command.options.if_generation_match;
+    operation.no_grace = command.options.now;
+    operations.push_back(std::move(operation));
+  }
+  const auto results = Versions(*command.client, &command.cancel).DeleteAll(operations);
+  for (size_t i = 0; i < results.size(); ++i) {
+    const std::string& key = operations[i].key;
+    const absl::Status& status = results[i].status();
+    if (command.options.json) {
+      RETURN_IF_ERROR(
+          Print(RemovedJson(key, status.ok() ? results[i]->generation() : 0, status) + "\n"));
+    } else if (!status.ok()) {
+      Complain(ErrorText(absl::StrCat("rm ", PrintableKey(key)), status));
+    } else if (results[i]->delete_marker() && !operations[i].version_id.has_value() &&
+               command.notes_wanted()) {
+      Note(absl::StrCat(PrintableKey(key), ": added the delete marker ",
+                        VersionIdText(results[i]->version_id()),
+                        "; 'ballast ls --versions' shows what is kept"));
+    }
+    command.failed |= !status.ok();
+  }
+  return absl::OkStatus();
+}
+
+// --- flags -------------------------------------------------------------------------------------
+
+struct Texts {
+  FlagText if_generation_match;
+  std::string replicas;
+  FlagText version_id;
+  FlagText range;
+  FlagText offset;
+  FlagText length;
+  std::vector<std::string> metadata;
+};
+
+constexpr char kGenerationHelp[] =
+    "Require the object to have this generation; 0: require that it does not exist";
+
+constexpr char kVersionHelp[] = "Version, as shown by 'ls --versions' (default: the current one)";
+
+absl::Status CheckShared(const Texts& raw, CliOptions* options) {
+  const bool replaces_ring = options->verb == "put" ? options->key == kKeyRingObject
+                                                    : options->target_key == kKeyRingObject;
+  if (replaces_ring || std::count(options->keys.begin(), options->keys.end(), kKeyRingObject) > 0) {
+    return Misuse(absl::StrCat(
+        kKeyRingObject, " holds the keys of all SSE-S3 objects and cannot be replaced or removed"));
+  }
+  const auto is_kms_key = [](const std::string& key) {
+    return key.starts_with(".ballast/s3/kms_keys/");
+  };
+  if (is_kms_key(options->verb == "put" ? options->key : options->target_key) ||
+      std::any_of(options->keys.begin(), options->keys.end(), is_kms_key)) {
+    return Misuse("the record of a KMS key cannot be replaced or removed");
+  }
+  if (raw.version_id.has_value()) {
+    options->version_id = ParseVersionId(*raw.version_id);
+    if (s3::CanKeepVersionId(*raw.version_id)) {
+      options->version_id = s3::ReadVersionId(*raw.version_id);
+      options->kept_version_id = *raw.version_id;
+    }
+    if (!options->version_id.has_value())
+      return Misuse("--version-id: 16 hexadecimal digits, or null, or an imported id");
+    if (options->recursive || options->keys.size() > 1)
+      return Misuse("--version-id requires exactly one key");
+  }
+  if (raw.if_generation_match.has_value()) {
+    ASSIGN_OR_RETURN(options->if_generation_match,
+                     ParseCount("--if-generation-match", *raw.if_generation_match));
+  }
+  return options->parallel < 1 || options->parallel > 16 ? Misuse("--parallel: 1 to 16")
+                                                         : absl::OkStatus();
+}
+
+// FIRST-LAST, both included, or FIRST-.
+absl::Status ParseRange(const std::string& text, CliOptions* options) {
+  const std::pair<std::string, std::string> ends = absl::StrSplit(text, absl::MaxSplits('-', 1));
+  uint64_t last = 0;
+  const bool open = ends.second.empty();
+  if (text.find('-') == std::string::npos || !ParseNumber(ends.first, &options->offset_bytes) ||
+      (!open && !ParseNumber(ends.second, &last))) {
+    return Misuse(
+        absl::StrCat("--range: '", text, "' is not a valid range; use FIRST-LAST or FIRST-"));
+  }
+  if (!open) {
+    if (last < options->offset_bytes) {
+      return Misuse(absl::StrCat("--range: '", text, "' ends before it begins"));
+    }
+    const uint64_t length = last - options->offset_bytes;
+    options->length_bytes = length == UINT64_MAX ? length : length + 1;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckRecursive(const CliOptions& options) {
+  return options.recursive && options.file == "-" ? Misuse("-r requires a directory, not -")
+                                                  : absl::OkStatus();
+}
+
+absl::Status CheckGet(const Texts& raw, const std::set<std::string>& given, CliOptions* options) {
+  RETURN_IF_ERROR(CheckRecursive(*options));
+  if (options->recursive &&
+      (raw.range.has_value() || raw.offset.has_value() || raw.length.has_value())) {
+    return Misuse("-r cannot be combined with --range, --offset or --length");
+  }
+  if (raw.range.has_value()) {
+    if (raw.offset.has_value() || raw.length.has_value()) {
+      return Misuse("use either --range or --offset and --length, not both");
+    }
+    RETURN_IF_ERROR(ParseRange(*raw.range, options));
+  }
+  if (raw.offset.has_value()) {
+    ASSIGN_OR_RETURN(options->offset_bytes, ParseSize("--offset", *raw.offset));
+  }
+  if (raw.length.has_value()) {
+    ASSIGN_OR_RETURN(options->length_bytes, ParseSize("--length", *raw.length));
+  }
+  if (given.contains("FILE") && options->file.empty()) {
+    return Misuse("FILE: the name is empty");
+  }
+  if (options->file.empty()) {
+    options->file = options->key.substr(options->key.rfind('/') + 1);
+    if (options->file.empty() || options->file == "." || options->file == "..") {
+      return Misuse(
+          absl::StrCat("'", options->key, "' does not end in a file name; specify a file, or -"));
+    }
+  }
+  if (options->file == "-" && options->json) {
+    return Misuse("--json cannot be used when the object is written to standard output");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckReplicas(const CliOptions& options) {
+  return options.replicas > kReplicasMax
+             ? Misuse(absl::StrCat("--replicas: at most ", kReplicasMax))
+             : absl::OkStatus();
+}
+
+absl::Status CheckPut(const Texts& raw, const std::set<std::string>&, CliOptions* options) {
+  RETURN_IF_ERROR(CheckRecursive(*options));
+  if (!options->recursive) {
+    options->key = KeyInside(options->key, options->file == "-" ? "" : options->file);
+    if (absl::EndsWith(options->key, "/"))
+      return Misuse("KEY: name the object too, as in BUCKET/KEY");
+  }
+  for (const std::string& entry : raw.metadata) {
+    const size_t equals = entry.find('=');
+    if (equals == std::string::npos || equals == 0) {
+      return Misuse(absl::StrCat("--meta: '", entry, "' is not NAME=VALUE"));
+    }
+    options->metadata.emplace_back(entry.substr(0, equals), entry.substr(equals + 1));
+  }
+  RETURN_IF_ERROR(CheckReplicas(*options));
+  const uint64_t chunk = options->chunk_bytes;
+  if (chunk != 0 && (chunk % kBlockBytes != 0 || chunk > kChunkBytesMax)) {
+    return Misuse("--chunk-size: a multiple of 64KiB, at most 64MiB");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckCp(const Texts&, const std::set<std::string>&, CliOptions* options) {
+  options->target_key = KeyInside(options->target_key, options->key);
+  if (absl::EndsWith(options->target_key, "/"))
+    return Misuse("DST: name the object too, as in BUCKET/KEY");
+  if (options->key == options->target_key) {
+    return Misuse(absl::StrCat("'", options->key, "' cannot be copied onto itself"));
+  }
+  return CheckReplicas(*options);
+}
+
+absl::Status CheckReplicaCount(const Texts& raw, const std::set<std::string>&,
+                               CliOptions* options) {
+  if (raw.replicas == "default") {
+    options->replicas = 0;
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const uint64_t replicas, ParseCount("N", raw.replicas));
+  if (replicas < 1 || replicas > kReplicasMax) {
+    return Misuse(absl::StrCat("N: 1 to ", kReplicasMax, " copies, or default"));
+  }
+  options->replicas = static_cast<uint32_t>(replicas);
+  return absl::OkStatus();
+}
+
+absl::Status CheckLs(const Texts&, const std::set<std::string>&, CliOptions* options) {
+  if (options->null && options->versions)
+    return Misuse("--null cannot be combined with --versions");
+  return options->null && (options->json || options->long_form)
+             ? Misuse("--null cannot be combined with --json or --long")
+             : absl::OkStatus();
+}
+
+absl::Status CheckRm(const Texts&, const std::set<std::string>&, CliOptions* options) {
+  return options->keys.size() > 1 && options->if_generation_match.has_value()
+             ? Misuse("--if-generation-match requires exactly one key")
+             : absl::OkStatus();
+}
+
+}  // namespace
+
+void AddObjectVerbs(Verbs& verbs) {
+  CliOptions& options = verbs.options;
+  const auto texts = std::make_shared<Texts>();
+  Texts& raw = *texts;
+  // `check`, once what several of these verbs have was checked.
+  const auto after_shared = [&options, texts](auto check) -> Verbs::Check {
+    return [&options, texts, check](const std::set<std::string>& given) -> absl::Status {
+      RETURN_IF_ERROR(CheckShared(*texts, &options));
+      return check(*texts, given, &options);
+    };
+  };
+  verbs.Add("put", "Store a file, or standard input, as an object", RunPut, after_shared(CheckPut))
+      .Positional("FILE", &options.file, "File to store; - for standard input")
+      .Positional(
+          "KEY", &options.key,
+          "Object key, 1 to 1152 bytes of UTF-8; after a final /, the name of FILE is added")
+      .Bool("--no-bucket", &options.no_bucket, kNoBucketHelp)
+      .Uint("--replicas", &options.replicas, "Number of copies, 1 to 5; 0: the cluster default")
+      .String("--if-generation-match", &raw.if_generation_match, kGenerationHelp)
+      .Texts("--meta", &raw.metadata,
+             "NAME=VALUE metadata to store with the object; may be repeated")
+      .Bytes("--chunk-size", &options.chunk_bytes,
+             "Chunk size, a multiple of 64KiB up to 64MiB; 0: 64MiB, or 16MiB for a pipe")
+      .Uint("--parallel", &options.parallel,
+            "Number of chunks (with -r, also files) to upload concurrently, 1 to 16")
+      .Bool("-r,--recursive", &options.recursive,
+            "Store all files under the directory FILE, each as KEY/ followed by its relative path")
+      .Footer(
+          "Examples: ballast put film.mkv films/film.mkv --replicas 2 --meta lang=en\n          "
+          "ballast put -r photos backup/photos");
+  verbs
+      .Add("get", "Read an object, or part of it, to a file or standard output", RunGet,
+           after_shared(CheckGet))
+      .Positional("KEY", &options.key, "Object key")
+      .Positional("FILE", &options.file,
+                  "Output file; - for standard output (default: the last component of KEY)", false)
+      .String("--range", &raw.range,
+              "Byte range: FIRST-LAST (inclusive), or FIRST- to read to the end")
+      .String("--offset", &raw.offset, "Offset of the first byte to read; accepts a unit")
+      .String("--length", &raw.length, "Maximum number of bytes to read; accepts a unit")
+      .Uint("--parallel", &options.parallel,
+            "Number of ranges (with -r, also files) to download concurrently, 1 to 16")
+      .Bool("-r,--recursive", &options.recursive,
+            "Write all objects with the prefix KEY/ to the directory FILE")
+      .String("--version-id", &raw.version_id, kVersionHelp)
+      .Environment("")
+      .Bool("--spread", &options.spread,
+            "Read from any replica instead of the preferred one; useful for a few objects with "
+            "many concurrent readers")
+      .Footer(
+          "Examples: ballast get films/film.mkv - --offset 1GiB --length 64KiB | xxd\n          "
+          "ballast get -r backup/photos photos");
+  verbs
+      .Add("cp", "Copy an object within the cluster, including its --meta metadata", RunCp,
+           after_shared(CheckCp))
+      .Positional("SRC", &options.key, "Source key")
+      .Positional("DST", &options.target_key,
+                  "Destination key; after a final /, the last part of SRC is added. An existing "
+                  "object is replaced")
+      .Bool("--no-bucket", &options.no_bucket, kNoBucketHelp)
+      .Uint("--replicas", &options.replicas, "Number of copies, 1 to 5; 0: the cluster default")
+      .String("--if-generation-match", &raw.if_generation_match,
+              "Require DST to have this generation; 0: require that it does not exist")
+      .Uint("--parallel", &options.parallel,
+            "Number of ranges and chunks to transfer concurrently, 1 to 16")
+      .Footer("The servers copy the data. Example: ballast cp films/film.mkv old/film.mkv");
+  verbs
+      .Add("replicas", "Set how many copies of an object or prefix this store keeps on its disks",
+           RunReplicas, after_shared(CheckReplicaCount))
+      .Positional("KEY", &options.key, "Object key, or a prefix that ends with /")
+      .Positional("N", &raw.replicas,
+                  "Number of copies, 1 to 5, or 'default' to follow the store's setting")
+      .Bool("--prefix", &options.key_is_prefix,
+            "Treat KEY as a prefix even if it does not end with /")
+      .Environment("")
+      .Footer(
+          "Copies are added or removed in the background. Objects stored later are not affected.\n"
+          "For a bucket or the whole store, see 'ballast protection'. For a copy in another store, "
+          "see 'ballast replicate'.\n"
+          "Examples: ballast replicas films/film.mkv 2\n          ballast replicas films/ default");
+  verbs.Add("ls", "List objects in key order", RunLs, after_shared(CheckLs))
+      .Positional("PREFIX", &options.prefix, "List only keys with this prefix", false)
+      .Uint("--limit", &options.limit, "Maximum number of entries; 0: no limit")
+      .String("--start-after", &options.start_after, "Start listing after this key")
+      .String("--delimiter", &options.delimiter,
+              "Group keys by their part up to the first delimiter after PREFIX; / lists one "
+              "directory level")
+      .Bool("-l,--long", &options.long_form, "Show size, generation and time")
+      .Bool("--versions", &options.versions, "Show all versions and delete markers, newest first")
+      .Environment("")
+      .Bool("-0,--null", &options.null, "Print keys unescaped, each terminated by a NUL byte")
+      .Footer(
+          "System objects under .ballast/ are listed only if PREFIX starts with .ballast/.\n"
+          "Each line is one object. Keys with control characters are shell-quoted, as in $'a\\nb'; "
+          "on a terminal,\n"
+          "keys with spaces are quoted too. With --json, each line is one JSON object.\n"
+          "Examples: ballast ls films/ --long\n"
+          "          ballast ls -0 tmp/ | xargs -0 ballast rm --");
+  verbs
+      .Add(
+          "stat", "Show an object's attributes", RunStat,
+          [&options, texts](const std::set<std::string>&) { return CheckShared(*texts, &options); })
+      .Positional("KEY", &options.key, "Object key")
+      .String("--version-id", &raw.version_id, kVersionHelp)
+      .Environment("")
+      .Footer("Example: ballast stat films/film.mkv --json");
+  verbs.Add("rm", "Remove objects", RunRm, after_shared(CheckRm))
+      .Positionals("KEY", &options.keys, "Object keys")
+      .String("--if-generation-match", &raw.if_generation_match, kGenerationHelp)
+      .Bool("--now", &options.now,
+            "Reclaim space immediately: it cannot be undeleted, and reads in progress may fail")
+      .Environment("")
+      .String("--version-id", &raw.version_id, "Remove this version or delete marker")
+      .Environment("")
+      .Bool("--bypass-governance", &options.bypass_governance,
+            "Remove a version that is under governance retention")
+      .Environment("")
+      .Footer(
+          "In a versioned bucket, rm without --version-id only adds a delete marker.\nExample: "
+          "ballast rm films/film.mkv notes/today");
+}
+
+}  // namespace ballast::client

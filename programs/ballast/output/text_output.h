@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "client/client.h"
+#include "client/health/findings.h"
+
+namespace ballast::client {
+
+// What `ballast` prints for people. Pure: text out of values.
+
+// Rows under a heading, columns two spaces apart, numbers to the right. Rows may be ragged.
+class Table {
+ public:
+  enum class Align { kLeft, kRight };
+  explicit Table(std::vector<Align> columns) : columns_(std::move(columns)) {}
+  void Row(std::vector<std::string> cells) { rows_.push_back(std::move(cells)); }
+  std::string ToString() const;
+
+ private:
+  const std::vector<Align> columns_;
+  std::vector<std::vector<std::string>> rows_;
+};
+
+// `layouts`: how its chunks are stored, each "K+M", kReplicasLayout or kBundleLayout.
+inline constexpr char kReplicasLayout[] = "replicas";
+inline constexpr char kBundleLayout[] = "bundle";
+// `compressed_bytes`: its stored size before redundancy; 0 if it is not compressed.
+std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts = {},
+                       uint64_t compressed_bytes = 0);
+// For ls --long; `name`: the key as it is to be shown.
+std::string ObjectLine(const v1::ObjectInfo& object, const std::string& name);
+// For ls --versions.
+std::string VersionLine(const v1::ObjectInfo& entry);
+std::string StatusText(const ClusterStatus& status);
+std::string ServersText(const ClusterStatus& status, bool with_removed = false);
+std::string SettingsText(const v1::Settings& settings);
+
+// "1.2 GiB in 3.1 s (390 MiB/s)".
+std::string RateText(uint64_t bytes, absl::Duration took);
+
+// "1m30s", and "ETA 1m30s" or that it is not known.
+std::string WaitText(int64_t ms);
+std::string EtaText(int64_t eta_ms);
+// `name`, or `id` where there is none.
+std::string NameOr(const std::string& name, const std::string& id);
+// One line: how far rebalancing is.
+std::string RebalanceProgressText(const v1::RebalanceState& state);
+
+// One line: what failed, why, and what to do about it where that is known.
+std::string ErrorText(absl::string_view what, const absl::Status& status);
+
+// One line of at most `width` columns: label, share, bar, bytes, rate, time left. `total` 0: the
+// size is not known, no bar.
+std::string ProgressText(absl::string_view label, uint64_t done, uint64_t total,
+                         absl::Duration elapsed, int width);
+
+}  // namespace ballast::client

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "programs/ballast/s3/apply_verb.h"
+
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "catalog/keys/key_files.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "importer/apply/provision.h"
+#include "programs/ballast/command.h"
+#include "programs/ballast/s3/endpoint_buckets.h"
+
+namespace ballast::apply {
+namespace {
+
+struct ApplyFlags {
+  std::string file;
+  bool dry_run = false;
+  client::FlagText key_file;
+};
+
+absl::Status PrintReport(const client::Command& command, const Report& report, bool dry_run) {
+  for (const std::string& warning : report.warnings) client::Note("warning: " + warning);
+  nlohmann::ordered_json json = {{"dry_run", dry_run},
+                                 {"changes", nlohmann::ordered_json::array()},
+                                 {"unchanged", report.unchanged}};
+  std::string text;
+  for (const Report::Change& change : report.changes) {
+    const char* const action = change.created ? "create" : "update";
+    json["changes"].push_back({{"action", action},
+                               {"kind", change.kind},
+                               {"name", change.name},
+                               {"settings", change.settings}});
+    absl::StrAppend(&text, dry_run ? "would " : "", action, dry_run ? " " : "d ", change.kind, " ",
+                    PrintableKey(change.name), change.settings.empty() ? "" : ": ",
+                    absl::StrJoin(change.settings, ", "), "\n");
+  }
+  absl::StrAppend(&text, dry_run ? "dry run, nothing was changed: " : "", Summary(report), "\n");
+  return client::PrintEither(command, json.dump(), text);
+}
+
+// For a shell without a master key: a server sets default encryption, because only it has one.
+class KeylessBuckets final : public BucketApi {
+ public:
+  explicit KeylessBuckets(client::Command& command)
+      : command_(command), local_(MakeLocalBuckets(*command.client, "")) {}
+
+  absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
+                                   const std::string& subresource,
+                                   const std::string& body) override {
+    if (method != "PUT" || subresource != "encryption") {
+      return local_->Send(method, bucket, subresource, body);
+    }
+    api::SetBucketSettingRequest request;
+    request.set_bucket(bucket);
+    request.set_setting(subresource);
+    request.set_document(body);
+    RETURN_IF_ERROR(command_.Call<api::BucketSetting>(request).status());
+    return "";
+  }
+
+ private:
+  client::Command& command_;
+  const std::unique_ptr<BucketApi> local_;
+};
+
+// The servers may not have this shell's key, so it only opens a ring and never creates one.
+absl::StatusOr<std::string> SecretKeyOfRing(client::Command& command) {
+  const std::string key = s3::KmsSecretKeyOfEnvironment().value_or("");
+  if (key.empty() || command.endpoint != nullptr) return "";
+  ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(api::GetEncryptionRequest()));
+  return ring.has_master_key() ? key : "";
+}
+
+absl::Status ApplyFile(client::Command& command, const ApplyFlags& flags) {
+  ASSIGN_OR_RETURN(const auto document,
+                   ReadDocument(flags.file == "-" ? "/dev/stdin" : flags.file));
+  ASSIGN_OR_RETURN(const std::string secret_key, SecretKeyOfRing(command));
+  std::unique_ptr<BucketApi> buckets;
+  if (command.endpoint != nullptr) {
+    buckets = MakeEndpointBuckets(command);
+  } else if (flags.key_file.has_value() || !secret_key.empty()) {
+    buckets = MakeLocalBuckets(*command.client, flags.key_file.value_or(""), secret_key);
+  } else {
+    buckets = std::make_unique<KeylessBuckets>(command);
+  }
+  const AdminCall admin = [&](const admin::Message& request, admin::Message& response) {
+    return command.CallInto(request, response);
+  };
+  ASSIGN_OR_RETURN(const Report report, Apply(*document, *buckets, admin, flags.dry_run));
+  return PrintReport(command, report, flags.dry_run);
+}
+
+absl::Status RunApply(client::Command& command, const ApplyFlags& flags) {
+  absl::Status status = ApplyFile(command, flags);
+  if (!absl::IsInvalidArgument(status) || command.options.json) return status;
+  client::Complain(absl::StrCat(status.message(), "\n"));
+  return absl::InvalidArgumentError("nothing was changed");
+}
+
+}  // namespace
+
+void AddApplyVerb(client::Verbs& verbs) {
+  const auto flags = std::make_shared<ApplyFlags>();
+  verbs
+      .Add(
+          "apply", "Create and update buckets, users, keys, policies and integrations from a file",
+          [flags](client::Command& command) { return RunApply(command, *flags); },
+          [flags](const std::set<std::string>&) {
+            return flags->key_file == "" ? client::Misuse("--encryption-key-file must not be empty")
+                                         : absl::OkStatus();
+          })
+      .Positional("FILE", &flags->file, "YAML or JSON; - is standard input")
+      .Bool("--dry-run", &flags->dry_run, "Check the file and show the changes, but make none")
+      .String("--encryption-key-file", &flags->key_file,
+              "The servers' key file, in a cluster without ballastd; not used with --endpoint")
+      .Footer(
+          "It deletes nothing, and can be repeated.\n\nExample: ballast apply store.yaml "
+          "--dry-run");
+}
+
+}  // namespace ballast::apply

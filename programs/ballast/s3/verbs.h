@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "programs/ballast/verbs.h"
+
+// The subcommands of `ballast` that work on the records of the S3 endpoint.
+
+namespace ballast::s3 {
+
+void AddBucketVerbs(client::Verbs& verbs);
+void AddSnapshotVerbs(client::Verbs& verbs);
+void AddRewindVerb(client::Verbs& verbs);
+// Also below the heading that AddBucketVerbs adds.
+void AddUndoVerbs(client::Verbs& verbs);
+void AddAccessVerbs(client::Verbs& verbs);
+// Below the headings that AddAccessVerbs adds.
+void AddIdentityChangeVerbs(client::Verbs& verbs);
+void AddNamedPolicyVerbs(client::Verbs& verbs);
+void AddUserGroupVerbs(client::Verbs& verbs);
+// Below the headings of AddBucketVerbs and AddAccessVerbs.
+void AddLimitVerbs(client::Verbs& verbs);
+void AddLdapVerbs(client::Verbs& verbs);
+void AddOpenIdVerbs(client::Verbs& verbs);
+void AddIntegrationVerbs(client::Verbs& verbs);
+void AddWebhookVerbs(client::Verbs& verbs);
+void AddStandbyVerbs(client::Verbs& verbs);
+void AddSwitchVerbs(client::Verbs& verbs);
+void AddDestinationVerbs(client::Verbs& verbs);
+void AddReplicateVerbs(client::Verbs& verbs);
+void AddEncryptionVerbs(client::Verbs& verbs);
+void AddImportVerb(client::Verbs& verbs);
+void AddRestoreCopyVerb(client::Verbs& verbs);
+void AddClockVerb(client::Verbs& verbs);
+void AddConfirmCopyVerb(client::Verbs& verbs);
+void AddTraceVerb(client::Verbs& verbs);
+
+}  // namespace ballast::s3

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "common/cli/command_line.h"
+#include "programs/ballast/cli_options.h"
+
+namespace ballast::client {
+
+// What `ballast` can do. All about a verb stands in one place, its ..._verbs.cc: help, flags and an
+// example, what is checked of them, the code that runs, and what it prints as text and as JSON.
+//
+//   verbs.Add("pool delete", "Remove a pool", RunPoolDelete)
+//       .Positional("POOL", &verbs.options.pool, "Its name")
+//       .Footer("Example: ballast pool delete caches");
+class Verbs {
+ public:
+  // Of flags that can be read and are wrong all the same. `given`: as CommandLine::Outcome's.
+  using Check = std::function<absl::Status(const std::set<std::string>& given)>;
+  struct Code {
+    VerbCode run;
+    Check check;
+  };
+
+  Verbs(CommandLine& line, CliOptions& cli_options) : options(cli_options), line_(line) {}
+
+  // Flags go to `options`, or to variables that `run` keeps alive. Without `run`: only the heading
+  // of verbs of two words.
+  FlagSet& Add(const std::string& name, const std::string& help, VerbCode run = nullptr,
+               Check check = nullptr) {
+    code_[name] = {std::move(run), std::move(check)};
+    return line_.Verb(name, help);
+  }
+  const Code& Find(const std::string& name) const { return code_.at(name); }
+  void Section(const std::string& heading, std::vector<std::string> names) {
+    line_.Section(heading, std::move(names));
+  }
+
+  CliOptions& options;
+
+ private:
+  CommandLine& line_;
+  std::map<std::string, Code> code_;
+};
+
+void AddObjectVerbs(Verbs& verbs);
+void AddServerVerbs(Verbs& verbs);
+void AddHealthVerb(Verbs& verbs);
+void AddGroupVerbs(Verbs& verbs);
+void AddRebalanceVerbs(Verbs& verbs);
+void AddCheckVerbs(Verbs& verbs);
+void AddSettingsVerb(Verbs& verbs);
+void AddProtectionVerb(Verbs& verbs);
+void AddSpaceVerb(Verbs& verbs);
+void AddPoolVerbs(Verbs& verbs);
+void AddKeyVerbs(Verbs& verbs);
+// `key create`, or `ldap create-key` with the same flags.
+void AddCreateKeyVerb(Verbs& verbs, bool for_ldap);
+// disk list, drain, undrain and remove, below the heading that AddDiskVerbs adds.
+void AddDiskStateVerbs(Verbs& verbs);
+
+// --- for checks --------------------------------------------------------------------------------
+
+// A flag that means something by being absent, as text. An empty text is no absent flag: it is
+// refused, so that a script whose variable is empty does not do something else than it was to do.
+using FlagText = std::optional<std::string>;
+
+absl::Status Misuse(absl::string_view text);
+absl::Status CheckAddress(absl::string_view what, const std::string& address);
+absl::StatusOr<uint64_t> ParseCount(absl::string_view flag, const std::string& text);
+absl::StatusOr<uint64_t> ParseSize(absl::string_view flag, const std::string& text);
+
+}  // namespace ballast::client

@@ -1,0 +1,503 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "programs/ballastd/membership/clone_check.h"
+
+#include <ifaddrs.h>
+#include <netinet/in.h>
+#include <netpacket/packet.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <fstream>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/health/cluster_nodes.h"
+#include "common/base/status_macros.h"
+#include "common/base/uuid.h"
+#include "common/env/clock.h"
+#include "common/env/optional_thread.h"
+#include "common/mirror/mirror.h"
+#include "common/raft/storage/member_folder.h"
+#include "common/raft/storage/raft_disk.h"
+#include "common/raft/storage/stored_log.h"
+#include "common/raft/stored_members.h"
+#include "common/rpc/peers/health_check.h"
+#include "common/rpc/peers/shardctl_client.h"
+#include "common/rpc/server/own_address.h"
+#include "common/rpc/server/server_call.h"
+#include "common/security/crypto.h"
+#include "common/security/security_directory.h"
+#include "common/types/cluster/nodes.h"
+#include "programs/ballastd/addresses.h"
+#include "programs/ballastd/membership/enrollment.h"
+#include "programs/ballastd/start/start_wait.h"
+#include "protos/master_service.pb.h"
+#include "protos/membership_service.pb.h"
+#include "services/chunkserver/store/server_identity.h"
+#include "services/shardctl/port_probe.h"
+
+namespace ballast::standalone {
+namespace {
+
+// Keeps the logs of a starting node from voting if they may be old copies (common/raft/storage/stored_log.h).
+
+struct LogOrigin {
+  bool moves = false;            // the node starts at a new address
+  bool superseded = false;       // a copy has run as this node meanwhile
+  bool vouched = false;          // the operator accepts the logs as they are
+  v1::GetMembersResponse group;  // the controllers, as a running one has reported them
+};
+
+constexpr absl::Duration kAppliedIndexTimeout = absl::Seconds(1);
+
+// Virtual interfaces come and go, so they count only where there are no others.
+std::set<std::string> HardwareAddresses() {
+  std::set<std::string> physical;
+  std::set<std::string> all;
+  ifaddrs* interfaces = nullptr;
+  if (getifaddrs(&interfaces) != 0) return {absl::StrCat(MakeSeed())};  // matches no other start
+  for (const ifaddrs* one = interfaces; one != nullptr; one = one->ifa_next) {
+    if (one->ifa_addr == nullptr || one->ifa_addr->sa_family != AF_PACKET) continue;
+    const auto* const link = reinterpret_cast<const sockaddr_ll*>(one->ifa_addr);
+    const std::string address(reinterpret_cast<const char*>(link->sll_addr),
+                              std::min<size_t>(link->sll_halen, sizeof link->sll_addr));
+    all.insert(address);
+    if (access(absl::StrCat("/sys/class/net/", one->ifa_name, "/device").c_str(), F_OK) == 0) {
+      physical.insert(address);
+    }
+  }
+  freeifaddrs(interfaces);
+  return physical.empty() ? all : physical;
+}
+
+// A copy of the files has other inodes, and a copy of a virtual machine other hardware.
+std::string MachineFingerprint(const mirror::Mirror& mirror) {
+  std::string product;
+  std::ifstream("/sys/class/dmi/id/product_uuid") >> product;
+  std::set<uint64_t> inodes;
+  for (const mirror::DiskState& disk : mirror.states()) {
+    struct stat info {};
+    if (disk.role != mirror::Role::kOut &&
+        stat(JoinPath(disk.path, security::kSecurityDirectoryName).c_str(), &info) == 0) {
+      inodes.insert(info.st_ino);
+    }
+  }
+  return absl::BytesToHexString(security::Sha256(
+      absl::StrCat(product, absl::StrJoin(HardwareAddresses(), ""), absl::StrJoin(inodes, ","))));
+}
+
+// 0 unless that address responds as a member of the same group.
+uint64_t AppliedIndexAt(const std::string& address, const MemberIdentity& own) {
+  if (own.group.value() == 0) {
+    const auto status = CallServer<v1::GetControllerStatusResponse>(
+        *MakeChannel(address), own.cluster_id, v1::GetControllerStatusRequest(),
+        kAppliedIndexTimeout);
+    return status.ok() ? status->applied_index() : 0;
+  }
+  const auto status = CallServer<v1::GetGroupStatusResponse>(
+      *MakeChannel(address), own.cluster_id, v1::GetGroupStatusRequest(), kAppliedIndexTimeout);
+  return status.ok() && status->group_id() == own.group.value() ? status->applied_index() : 0;
+}
+
+// A lone voter has nobody to catch up from, and has every entry that another node has applied.
+absl::Status CheckLoneVoterIsCurrent(FileSystem& fs, const std::string& directory,
+                                     const v1::GetMembersResponse& group,
+                                     const v1::GetMembersResponse& controllers) {
+  ASSIGN_OR_RETURN(const MemberIdentity own, ReadMemberIdentity(fs, directory));
+  WalReplay replay;
+  RETURN_IF_ERROR(Wal::Read(fs, JoinPath(directory, "log/wal"),
+                            {.cluster_id = own.cluster_id, .group = own.group.value()}, &replay));
+  const uint64_t last = std::max(replay.log().last_index(), group.version());
+  std::map<uint32_t, std::string> peers;
+  for (const v1::GroupMember& peer : group.members()) peers[peer.node_id()] = peer.address();
+  for (const v1::GroupMember& peer : controllers.members()) {
+    peers[peer.node_id()] =
+        WithPortOffset(peer.address(), own.group.value() == 0 ? 0 : kMasterPortOffset);
+  }
+  for (const auto& [node, address] : peers) {
+    if (node == own.node.value() || AppliedIndexAt(address, own) <= last) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "this machine is an old copy of its node: ", address,
+        " has newer metadata. Start the original, or if that is lost and was the only voter, use "
+        "--recover on another node; to add this machine, start it with --join and a new token"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SetLogSuspect(FileSystem& fs, const std::string& directory, bool suspect) {
+  const std::string log = JoinPath(directory, "log");
+  absl::StatusOr<VoterRecord> record = RaftDisk(fs, log, {}).ReadVoter();
+  if (absl::IsNotFound(record.status()) && fs.Exists(log).value_or(false)) {
+    record = VoterRecord();  // formatted as a lone voter
+    record->entered = true;
+  }
+  if (!record.ok()) return absl::OkStatus();  // such a log does not open
+  if (!IsSuspect(*record) && !(suspect && record->entered)) return absl::OkStatus();
+  record->entered = true;
+  return RaftDisk::WriteVoter(fs, log, suspect ? MakeSuspect(*record, MakeSeed()) : *record);
+}
+
+// Before the logs are opened. Makes them suspect if the node is superseded, or has changed both its address
+// and its machine. Deletes nothing; durable on return.
+//   INVALID_ARGUMENT   it is a copy of a lone voter, and another node has newer entries; nothing was changed
+absl::Status GuardCopiedLogs(mirror::Mirror& mirror, const LogOrigin& origin) {
+  FileSystem& fs = mirror.file_system();
+  const std::string path = JoinPath(mirror.root(), "shardctl/machine");
+  const std::string machine = MachineFingerprint(mirror);
+  const bool same_machine = ReadFile(fs, path, machine.size()).value_or("") == machine;
+  const bool vouched = origin.vouched && origin.moves && !origin.superseded;
+  std::vector<std::string> directories;
+  for (const char* service : {"shardctl", "master"}) {
+    const std::string directory = JoinPath(mirror.root(), service);
+    if (origin.superseded || vouched) {
+      directories.push_back(directory);
+    } else if (origin.moves && !same_machine) {
+      const auto own = ReadStoredMembers(fs, directory);
+      const auto only_self_votes = [&own](const v1::GroupMember& member) {
+        return member.voter() == (member.node_id() == own->node_id());
+      };
+      if (own.ok() && !own->members().empty() && absl::c_all_of(own->members(), only_self_votes)) {
+        RETURN_IF_ERROR(CheckLoneVoterIsCurrent(fs, directory, *own, origin.group));
+      } else {
+        directories.push_back(directory);
+      }
+    }
+  }
+  for (const std::string& directory : directories) {
+    RETURN_IF_ERROR(SetLogSuspect(fs, directory, !vouched));
+  }
+  // A full disk must not prevent the start. The next move is then treated as a copy.
+  if (!same_machine) WriteFileAtomically(fs, path, machine).IgnoreError();
+  return absl::OkStatus();
+}
+
+// Finds out whether an address leads to this machine, as one behind a port mapping does although no
+// interface has it. Until that is proved it holds the port, at which other nodes keep looking for
+// this one. Not thread-safe.
+class AddressProof {
+ public:
+  explicit AddressProof(std::string address) : address_(std::move(address)) {}
+  AddressProof(const AddressProof&) = delete;
+  AddressProof& operator=(const AddressProof&) = delete;
+  ~AddressProof() { Close(); }
+
+  // True once an interface has the address, or a connection has come through it. Also true if the
+  // port is taken, which the start then reports. Blocks briefly.
+  bool Poll();
+
+ private:
+  bool Listen();
+  bool WasCalled() const;
+  void Close();
+
+  const std::string address_;
+  int listener_ = -1;
+  bool proved_ = false;
+};
+
+constexpr absl::Duration kOwnCallTimeout = absl::Milliseconds(200);
+constexpr int kGreetingWaitMs = 50;
+constexpr int kProofBacklog = 64;
+constexpr char kTlsHandshakeByte = 0x16;
+
+bool IsLoopbackPeer(const sockaddr_storage& peer) {
+  if (peer.ss_family == AF_INET) {
+    const in_addr ip = reinterpret_cast<const sockaddr_in*>(&peer)->sin_addr;
+    return ntohl(ip.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+  }
+  const in6_addr ip = reinterpret_cast<const sockaddr_in6*>(&peer)->sin6_addr;
+  return IN6_IS_ADDR_LOOPBACK(&ip) ||
+         (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr[12] == IN_LOOPBACKNET);
+}
+
+// Nodes send TLS or kMemberCall, or test the port and close. Local commands send HTTP/2 in plain text.
+bool BehavesLikeNode(int connection) {
+  pollfd state{.fd = connection, .events = POLLIN, .revents = 0};
+  if (poll(&state, 1, kGreetingWaitMs) != 1) return false;
+  char first = 0;
+  return recv(connection, &first, 1, MSG_DONTWAIT) == 0 || first == kTlsHandshakeByte ||
+         first == kMemberCall[0];
+}
+
+bool AddressProof::Poll() {
+  proved_ = proved_ || IsOwnHost(address_) || !Listen();
+  if (!proved_) {
+    shardctl::FindUnreachable({address_}, kOwnCallTimeout, kMemberCall);
+    proved_ = WasCalled();
+  }
+  if (proved_) Close();
+  return proved_;
+}
+
+bool AddressProof::Listen() {
+  if (listener_ >= 0) return true;
+  sockaddr_in6 any{};  // with AF_INET, these bytes are the wildcard address of IPv4
+  any.sin6_port = htons(static_cast<uint16_t>(std::atoi(&address_[address_.rfind(':') + 1])));
+  for (const int family : {AF_INET6, AF_INET}) {
+    any.sin6_family = static_cast<sa_family_t>(family);
+    listener_ = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (listener_ < 0) continue;
+    const int on = 1;
+    const int off = 0;
+    setsockopt(listener_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    setsockopt(listener_, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    if (bind(listener_, reinterpret_cast<const sockaddr*>(&any), sizeof any) == 0 &&
+        listen(listener_, kProofBacklog) == 0) {
+      return true;
+    }
+    Close();
+  }
+  return false;
+}
+
+// A connection over loopback is a local `ballast` command, unless a tunnel has forwarded a node's call.
+bool AddressProof::WasCalled() const {
+  for (int i = 0; i < kProofBacklog; ++i) {
+    sockaddr_storage peer{};
+    socklen_t size = sizeof peer;
+    const int call = accept4(listener_, reinterpret_cast<sockaddr*>(&peer), &size, SOCK_CLOEXEC);
+    if (call < 0) break;
+    const bool counts = !IsLoopbackPeer(peer) || BehavesLikeNode(call);
+    close(call);
+    if (counts) return true;
+  }
+  return false;
+}
+
+void AddressProof::Close() {
+  if (listener_ >= 0) close(std::exchange(listener_, -1));
+}
+
+// Every start waits so long for a machine that is off.
+constexpr absl::Duration kClonePeerTimeout = absl::Seconds(1);
+// For an address at which the node itself may be running.
+constexpr absl::Duration kOriginalTimeout = absl::Seconds(3);
+constexpr size_t kControllersWithoutLoneVoter = 3;
+
+bool IsSecuredNode(const security::StoredSecurity& stored) {
+  return stored.has_certificate() && stored.node_id != 0 && !stored.address.empty();
+}
+
+struct ControllerProbe {
+  absl::Duration timeout = kClonePeerTimeout;
+  absl::StatusOr<v1::GetMembersResponse> group;
+  std::set<std::string> node_addresses;  // that the controller has for this node
+  bool timed_out = false;
+};
+
+void RunControllerProbe(const security::StoredSecurity& stored, const std::string& address,
+                        ControllerProbe& probe) {
+  const SteadyTime begin = RealClock().SteadyNow();
+  const auto channel = MakeChannel(address);
+  probe.group = CallServer<v1::GetMembersResponse>(*channel, stored.cluster_id,
+                                                   v1::GetMembersRequest(), probe.timeout);
+  if (!probe.group.ok()) {
+    // A handshake that times out has the same code as a refused one.
+    probe.timed_out = RealClock().SteadyNow() - begin >= kClonePeerTimeout / 2;
+    return;
+  }
+  if (const v1::GroupMember* const member = client::FindMember(*probe.group, stored.node_id)) {
+    probe.node_addresses.insert(member->address());
+  }
+  v1::ListNodesRequest request;
+  request.set_stale_ok(true);
+  const auto cluster =
+      CallServer<v1::ListNodesResponse>(*channel, stored.cluster_id, request, probe.timeout);
+  const v1::Node* const node = cluster.ok() ? client::FindNode(*cluster, stored.node_id) : nullptr;
+  if (node != nullptr) probe.node_addresses.insert(node->address());
+}
+
+void RunControllerProbes(const security::StoredSecurity& stored,
+                         std::map<std::string, ControllerProbe>& probes) {
+  std::vector<std::thread> threads;
+  for (auto& probe : probes) {
+    const auto ask = [&stored, &probe] { RunControllerProbe(stored, probe.first, probe.second); };
+    if (!TryStartThread(threads, ask)) ask();
+  }
+  for (std::thread& thread : threads) thread.join();
+}
+
+// Asks the known controllers, and then the addresses that they have for this node.
+void CollectCloneEvidence(const security::StoredSecurity& stored, const StoreOptions& options,
+                          CloneEvidence& evidence) {
+  std::map<std::string, ControllerProbe> probes;
+  for (const std::string& address : stored.controllers) probes[address];
+  for (const std::string& address : options.controllers) probes[address];
+  probes[stored.address].timeout = kOriginalTimeout;
+  if (IsOwnHost(evidence.address)) probes.erase(evidence.address);
+  RunControllerProbes(stored, probes);
+  std::map<std::string, ControllerProbe> further;
+  for (const auto& [asked, probe] : probes) {
+    for (const std::string& address : probe.node_addresses) {
+      if (address == evidence.address || probes.contains(address)) continue;
+      further[address].timeout = kOriginalTimeout;
+    }
+  }
+  RunControllerProbes(stored, further);
+  probes.merge(further);
+
+  evidence.controllers.clear();
+  for (const auto& [address, probe] : probes) {
+    if (probe.group.ok()) evidence.controllers[address] = *probe.group;
+  }
+  const bool stalled = evidence.moves && evidence.reachable && probes[stored.address].timed_out &&
+                       shardctl::FindUnreachable({stored.address}, kClonePeerTimeout).empty();
+  evidence.stalled = stalled ? stored.address : "";
+}
+
+// From the metadata that DiscardMembership has kept.
+std::set<uint32_t> ReadFormerNodeIds(FileSystem& fs, const std::vector<std::string>& disks) {
+  std::set<uint32_t> ids;
+  for (const std::string& disk : disks) {
+    for (const std::string& name : fs.List(disk).value_or(std::vector<std::string>())) {
+      if (!name.starts_with("metadata.before-join-")) continue;
+      const auto identity = ReadMemberIdentity(fs, JoinPath(disk, JoinPath(name, "shardctl")));
+      if (identity.ok()) ids.insert(identity->node.value());
+    }
+  }
+  return ids;
+}
+
+}  // namespace
+
+bool ChangesAddress(const security::StoredSecurity& stored, const StoreOptions& options) {
+  return !options.address.empty() && options.address != stored.address &&
+         (!IsLoopbackAddress(options.address) || IsLoopbackAddress(stored.address));
+}
+
+absl::StatusOr<CloneVerdict> AwaitCloneVerdict(const security::StoredSecurity& stored,
+                                               const StoreOptions& options) {
+  CloneVerdict verdict;
+  if (!IsSecuredNode(stored)) return verdict;
+  CloneEvidence evidence;
+  evidence.node_id = stored.node_id;
+  evidence.moves = ChangesAddress(stored, options);
+  evidence.address = evidence.moves ? options.address : stored.address;
+  evidence.needs_peers = stored.controllers.size() >= kControllersWithoutLoneVoter;
+  evidence.election_timeout = options.election_timeout;
+  // A join has just proved the address, and a recovery has no peers that could.
+  const bool needs_proof = !stored.formats_pending && options.recover.empty();
+  AddressProof proof(evidence.address);
+  std::optional<SteadyTime> first_heard;
+  RETURN_IF_ERROR(AwaitCluster(options.on_waiting, [&] {
+    evidence.reachable = !needs_proof || proof.Poll();
+    const SteadyTime asked = RealClock().SteadyNow();
+    CollectCloneEvidence(stored, options, evidence);
+    verdict = JudgeClone(evidence);
+    if (verdict.kind != CloneVerdict::Kind::kHeard) {
+      first_heard.reset();
+    } else if (!first_heard.has_value()) {
+      first_heard = asked;
+    }
+    evidence.heard_for = asked - first_heard.value_or(asked);
+    return verdict.kind == CloneVerdict::Kind::kDuplicate ? absl::OkStatus()
+                                                          : ExplainClone(verdict, stored.name);
+  }));
+  return verdict;
+}
+
+absl::Status AwaitOthersIfSuperseded(const CloneVerdict& verdict,
+                                     const security::StoredSecurity& stored,
+                                     const StoreOptions& options, mirror::Mirror& mirror,
+                                     absl::FunctionRef<bool()> others_have_majority) {
+  if (!IsSecuredNode(stored)) return absl::OkStatus();
+  // The stored list of controllers follows the log with a delay, so it may lack the first learner.
+  if (verdict.group.members().empty() && stored.controllers.size() < 2) {
+    const v1::GetMembersResponse logged =
+        ReadStoredMembers(mirror.file_system(), JoinPath(mirror.root(), "shardctl"))
+            .value_or(v1::GetMembersResponse());
+    if (logged.members_size() > 1) {
+      security::StoredSecurity complete = stored;
+      for (const v1::GroupMember& member : logged.members()) {
+        if (!absl::c_linear_search(complete.controllers, member.address())) {
+          complete.controllers.push_back(member.address());
+        }
+      }
+      ASSIGN_OR_RETURN(const CloneVerdict again, AwaitCloneVerdict(complete, options));
+      RETURN_IF_ERROR(ExplainClone(again, stored.name));
+      return AwaitOthersIfSuperseded(again, complete, options, mirror, others_have_majority);
+    }
+  }
+  LogOrigin origin{.moves = ChangesAddress(stored, options),
+                   .vouched = options.degraded,
+                   .group = verdict.group};
+  const v1::GroupMember* const listed = client::FindMember(verdict.group, stored.node_id);
+  if (listed == nullptr || listed->address() == stored.address) {
+    return GuardCopiedLogs(mirror, origin);
+  }
+  const auto own = ReadStoredMembers(mirror.file_system(), JoinPath(mirror.root(), "shardctl"));
+  const std::string successor =
+      own.ok() ? FindSuccessor(*own, verdict.group, {stored.address, options.address}) : "";
+  if (successor.empty()) return GuardCopiedLogs(mirror, origin);
+  RETURN_IF_ERROR(AwaitCluster(options.on_waiting, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const CloneVerdict now, AwaitCloneVerdict(stored, options));
+    RETURN_IF_ERROR(ExplainClone(now, stored.name));
+    if (others_have_majority()) return absl::OkStatus();
+    return absl::UnavailableError(absl::StrCat(
+        "a clone has run as node ", stored.name, " at ", successor,
+        ", and this machine lacks its writes. Start that machine instead, or enough other voters "
+        "for a majority; if they are lost for good, use --recover on another node"));
+  }));
+  origin.superseded = true;
+  return GuardCopiedLogs(mirror, origin);
+}
+
+absl::Status CheckOriginalIsAbsent(const security::StoredSecurity& stored,
+                                   const shardctl::Server* own) {
+  if (!IsSecuredNode(stored) || IsOwnHost(stored.address)) return absl::OkStatus();
+  // A port mapping may lead back to this process.
+  if (own != nullptr &&
+      !absl::IsNotFound(AskHealth(stored.address, own->token(), kClonePeerTimeout).status())) {
+    return absl::OkStatus();
+  }
+  const auto group = CallServer<v1::GetMembersResponse>(
+      *MakeChannel(stored.address), stored.cluster_id, v1::GetMembersRequest(), kOriginalTimeout);
+  if (!group.ok() || group->node_id() != stored.node_id) return absl::OkStatus();
+  return ExplainClone({CloneVerdict::Kind::kDuplicate, stored.address}, stored.name);
+}
+
+absl::StatusOr<std::vector<std::string>> FindClonedDisks(FileSystem& fs,
+                                                         const std::vector<std::string>& disks,
+                                                         const security::StoredSecurity& stored) {
+  std::map<std::string, std::string> server_ids;
+  for (const std::string& disk : disks) {
+    std::string id = chunkserver::ServerIdentity::Peek(fs, JoinPath(disk, "chunkserver")).server_id;
+    if (!id.empty()) server_ids[disk] = std::move(id);
+  }
+  std::vector<std::string> cloned;
+  if (server_ids.empty()) return cloned;
+  ShardctlClient controller({.addresses = stored.controllers, .cluster_id = stored.cluster_id});
+  v1::ListNodesResponse cluster;
+  v1::WatchResponse known;
+  RETURN_IF_ERROR(AwaitCluster(nullptr, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(cluster, controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest()));
+    ASSIGN_OR_RETURN(known, controller.Watch(v1::WatchRequest()));
+    return absl::OkStatus();
+  }));
+  const std::set<uint32_t> former_ids = ReadFormerNodeIds(fs, disks);
+  for (const auto& [disk, id] : server_ids) {
+    const auto address = AddressOnOtherNode(cluster, known.registry(), stored.node_id, id);
+    if (IsKeptByOriginal(cluster, former_ids, id) ||
+        (address.has_value() && shardctl::FindUnreachable({*address}, kOriginalTimeout).empty())) {
+      cloned.push_back(disk);
+    }
+  }
+  return cloned;
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,488 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "programs/ballastd/minio/machines.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <set>
+#include <system_error>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "catalog/buckets/buckets.h"
+#include "catalog/identity/access_keys.h"
+#include "common/base/byte_units.h"
+#include "common/base/log.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/rpc/server/grpc_server.h"
+#include "common/rpc/server/server_call.h"
+#include "common/rpc/status_bridge.h"
+#include "common/security/key_files.h"
+#include "importer/minio/disks/disk_files.h"
+#include "importer/s3/destination_space.h"
+#include "programs/ballastd/minio/conversion.h"
+#include "programs/ballastd/minio/host_options.h"
+#include "programs/ballastd/start/start_record.h"
+#include "protos/internal/minio_service.grpc.pb.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr char kMachinesRecord[] = "minio_machines";
+constexpr char kConvertingField[] = "converting";
+
+// Whether a conversion of several machines is in progress or, for a node that was given their URLs,
+// may yet begin.
+absl::StatusOr<bool> AwaitsMachines(client::Client& client, bool has_urls, StartRecord& record) {
+  ASSIGN_OR_RETURN(record, ReadStartRecordOrBlank(client, kMachinesRecord));
+  if (record.generation == 0 && has_urls) {
+    ASSIGN_OR_RETURN(const bool unused, IsUnused(client));
+    if (unused) return true;
+    // The conversion may have made that key or bucket, after the record.
+    ASSIGN_OR_RETURN(record, ReadStartRecordOrBlank(client, kMachinesRecord));
+  }
+  if (!record.Field(kConvertingField).empty()) return true;
+  if (!has_urls) return false;
+  // The record may be unreadable.
+  ASSIGN_OR_RETURN(const StartRecord conversion,
+                   ReadStartRecordOrBlank(client, "minio_conversion"));
+  return conversion.Field("state") == "copying";
+}
+
+}  // namespace
+
+absl::StatusOr<bool> IsUnused(client::Client& client) {
+  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(client).List());
+  if (!keys.empty()) return false;
+  ASSIGN_OR_RETURN(const auto buckets, s3::Buckets(client).List());
+  return buckets.empty();
+}
+
+MinioMachines::MinioMachines(const ConversionFlags& flags, s3::importer::MinioDisks& source,
+                             const client::Cancellation& cancel)
+    : flags_(flags),
+      source_(source),
+      cancel_(cancel),
+      service_(std::make_unique<MinioFileService>()) {}
+
+MinioMachines::~MinioMachines() = default;
+
+void MinioMachines::Attach(StoreOptions& options) {
+  options.services.push_back(service_.get());
+  if (!flags_.has_weak_secret) return;
+  // The cluster proves its secret to anybody, who could then guess a short password offline.
+  options.admits_peers = [this] { return takes_part_ && !finished_; };
+  options.refuses_peers = [this] { return finished_.load(); };
+}
+
+absl::Status MinioMachines::Join(Store& store, const WaitObserver& on_waiting) {
+  if (leads()) return Lead(store, on_waiting);
+  client::Client& client = store.client();
+  const bool has_urls = !flags_.hosts.empty();
+  StartRecord record;
+  ASSIGN_OR_RETURN(const bool awaits, AwaitsMachines(client, has_urls, record));
+  if (!awaits) return absl::OkStatus();
+  const std::string began_with = record.Field(kConvertingField);
+  const std::string hosts = absl::StrJoin(flags_.hosts, ",");
+  const bool is_first = has_urls ? flags_.is_first_host : !store.joined();
+  if (is_first && !has_urls && flags_.mode == "ignore") {
+    record.fields.erase(kConvertingField);
+    return WriteStartRecord(client, record);
+  }
+  if ((is_first || has_urls) && !began_with.empty() && began_with != hosts) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the conversion of MinIO's data on ", began_with,
+                     " is incomplete; start with the same URLs as before"));
+  }
+  OfferDisks(store);
+  takes_part_ = true;
+  if (!is_first) {
+    return AwaitCluster(on_waiting, [&]() -> absl::Status {
+      ASSIGN_OR_RETURN(const bool still, AwaitsMachines(client, has_urls, record));
+      if (!still) return absl::OkStatus();
+      return absl::UnavailableError(
+          absl::StrCat(has_urls ? flags_.hosts.front() : "the first machine",
+                       " has yet to finish converting MinIO's data; see its log"));
+    });
+  }
+  record.fields[kConvertingField] = hosts;
+  RETURN_IF_ERROR(WriteStartRecord(client, record));
+  remote_ = std::make_unique<RemoteDisks>(
+      RemoteDisks::Options{.cluster_id = store.cluster_id(),
+                           .hosts = flags_.hosts,
+                           .consumes = flags_.mode == "consume",
+                           .minio_may_run = flags_.mode == "prepare" || flags_.mode == "ignore",
+                           .own_host = flags_.hosts.front(),
+                           .wrapping_key_id = flags_.mode == "ignore"
+                                                  ? std::nullopt
+                                                  : std::optional(security::WrappingKeyId())},
+      cancel_);
+  return Lead(store, on_waiting);
+}
+
+void MinioMachines::OfferDisks(const Store& store) {
+  own_disks_ = source_.paths;
+  // Without URLs, its paths may be relative or incomplete.
+  if (flags_.hosts.empty()) return;
+  MinioFileService::Offer offer{store.cluster_id(), own_disks_, flags_.mode == "consume"};
+  for (const NodeDisk& disk : store.Directories()) {
+    if (disk.server_id.empty() || !disk.problem.empty()) continue;
+    const absl::StatusOr<SpaceInfo> space = PosixFileSystem().Space(disk.path);
+    if (space.ok()) offer.server_of_device[space->device] = disk.server_id;
+  }
+  service_->Open(std::move(offer));
+}
+
+absl::Status MinioMachines::Lead(Store& store, const WaitObserver& on_waiting) {
+  source_.files = remote_.get();
+  RETURN_IF_ERROR(AwaitCluster(on_waiting, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(source_.paths, remote_->Poll());
+    if (source_.paths.empty() || flags_.mode == "ignore") return absl::OkStatus();
+    return s3::importer::CheckFormed(client::GetRedundancy(store.client()));
+  }));
+  remote_->TakeOutage();
+  return absl::OkStatus();
+}
+
+absl::Status MinioMachines::Finish(client::Client& client) {
+  if (leads()) {
+    ASSIGN_OR_RETURN(StartRecord record, ReadStartRecordOrBlank(client, kMachinesRecord));
+    record.fields.erase(kConvertingField);
+    RETURN_IF_ERROR(WriteStartRecord(client, record));
+    source_.paths = own_disks_;
+    source_.files = nullptr;
+    remote_.reset();
+  }
+  service_->Close();
+  finished_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status MinioMachines::Poll() const {
+  return leads() ? remote_->Poll().status() : absl::OkStatus();
+}
+
+int64_t MinioMachines::LastWrite() const {
+  return leads() ? remote_->last_write() : LastMinioWrite(source_.paths);
+}
+
+bool MinioMachines::TakeOutage() { return leads() && remote_->TakeOutage(); }
+
+namespace {
+
+using s3::importer::minio::FileResult;
+using s3::importer::minio::FileStep;
+
+constexpr int kFileServiceThreads = 16;
+constexpr size_t kPieceBytesMax = MiB(1);
+constexpr size_t kPieceOverheadBytes = 64;
+constexpr uint64_t kReadBytesPerCallMax = GiB(4);
+
+// Collects results in messages of bounded size, sends them, and deletes itself.
+class ResultStream final : public grpc::ServerWriteReactor<v1::AccessMinioResponse> {
+ public:
+  void Add(uint32_t step, const FileResult& result) {
+    for (const std::string& name : result.directory.subdirectories)
+      PieceFor(step, name.size()).add_subdirectories(name);
+    for (const std::string& name : result.directory.files)
+      PieceFor(step, name.size()).add_files(name);
+    for (size_t offset = 0; offset < result.bytes.size(); offset += kPieceBytesMax) {
+      const size_t size = std::min(kPieceBytesMax, result.bytes.size() - offset);
+      PieceFor(step, size).mutable_data()->append(result.bytes, offset, size);
+    }
+    v1::AccessMinioResponse::Piece& last = PieceFor(step, result.status.message().size());
+    last.set_code(static_cast<uint32_t>(result.status.code()));
+    last.set_message(std::string(result.status.message()));
+    last.set_used_bytes(result.used_bytes);
+    last.set_server_id(result.server_id);
+  }
+
+  void Send(const absl::Status& status) {
+    if (!status.ok() || sent_ == messages_.size()) {
+      Finish(ToGrpc(status));
+    } else if (sent_ + 1 == messages_.size()) {
+      StartWriteAndFinish(&messages_.back(), grpc::WriteOptions(), grpc::Status::OK);
+    } else {
+      StartWrite(&messages_[sent_++]);
+    }
+  }
+
+  void OnWriteDone(bool ok) override {
+    Send(ok ? absl::OkStatus() : absl::CancelledError("the caller has gone"));
+  }
+  void OnDone() override { delete this; }
+
+ private:
+  v1::AccessMinioResponse::Piece& PieceFor(uint32_t step, size_t bytes) {
+    if (messages_.empty() || last_bytes_ + bytes > kPieceBytesMax) {
+      messages_.emplace_back();
+      last_bytes_ = 0;
+    }
+    last_bytes_ += bytes + kPieceOverheadBytes;
+    auto& pieces = *messages_.back().mutable_pieces();
+    if (pieces.empty() || pieces.Get(pieces.size() - 1).step() != step)
+      pieces.Add()->set_step(step);
+    return *pieces.Mutable(pieces.size() - 1);
+  }
+
+  std::vector<v1::AccessMinioResponse> messages_;
+  size_t last_bytes_ = 0;
+  size_t sent_ = 0;
+};
+
+absl::StatusOr<FileStep> AdmitFileStep(const MinioFileService::Offer& offer,
+                                       const v1::AccessMinioRequest::Step& step) {
+  if (step.kind() < FileStep::kList || step.kind() > FileStep::kRemoveIfEmpty)
+    return absl::InvalidArgumentError("unknown kind of step");
+  if (step.kind() >= FileStep::kMayRemove && !offer.consumes)
+    return absl::FailedPreconditionError("it was not started with --minio-data consume");
+  const auto contains = [path = step.path() + "/"](const std::string& disk) {
+    return path.starts_with(disk + "/");
+  };
+  if (absl::c_none_of(offer.disks, contains)) {
+    return absl::FailedPreconditionError(
+        "none of its disks of MinIO has " + PrintableText(step.path()) +
+        "; mount that disk, or if it is lost, restart the first machine");
+  }
+  return FileStep{static_cast<FileStep::Kind>(step.kind()), step.path(), step.size_bytes(),
+                  step.offset()};
+}
+
+FileResult RunOfferedStep(const MinioFileService::Offer& offer, const FileStep& step) {
+  if (absl::c_none_of(offer.disks, [&](const auto& disk) { return IsConfinedTo(disk, step); }))
+    return {absl::PermissionDeniedError(step.path + " is not a file of MinIO")};
+  std::error_code error;
+  if ((step.kind == FileStep::kReadAll || step.kind == FileStep::kReadRange) &&
+      std::filesystem::is_symlink(step.path, error)) {
+    return {absl::PermissionDeniedError(step.path + " is a symbolic link")};
+  }
+  FileResult result = s3::importer::minio::RunStep(nullptr, step);
+  const auto server = offer.server_of_device.find(result.device);
+  if (server != offer.server_of_device.end()) result.server_id = server->second;
+  return result;
+}
+
+absl::Status RunOfferedSteps(const MinioFileService::Offer& offer,
+                             const v1::AccessMinioRequest& request, ResultStream& stream) {
+  std::vector<FileStep> steps;
+  for (const auto& step : request.steps()) {
+    ASSIGN_OR_RETURN(steps.emplace_back(), AdmitFileStep(offer, step));
+  }
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < steps.size(); ++i) {
+    const FileResult result = RunOfferedStep(offer, steps[i]);
+    bytes += result.bytes.size();
+    if (bytes > kReadBytesPerCallMax)
+      return absl::ResourceExhaustedError("the call reads too much");
+    stream.Add(static_cast<uint32_t>(i), result);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void MinioFileService::Open(Offer offer) {
+  const absl::MutexLock lock(&mu_);
+  if (pool_ == nullptr) pool_ = std::make_unique<ThreadPool>("minio-files", kFileServiceThreads);
+  offer_ = std::make_shared<const Offer>(std::move(offer));
+}
+
+void MinioFileService::Close() {
+  const absl::MutexLock lock(&mu_);
+  offer_ = nullptr;
+}
+
+absl::Status MinioFileService::Post(grpc::CallbackServerContext& context,
+                                    absl::AnyInvocable<void(const Offer&)> work) {
+  const absl::MutexLock lock(&mu_);
+  if (offer_ == nullptr) return absl::UnavailableError("it does not offer MinIO's files now");
+  RETURN_IF_ERROR(CheckClusterId(context, offer_->cluster_id));
+  pool_->Post([offer = offer_, run = std::move(work)]() mutable { run(*offer); });
+  return absl::OkStatus();
+}
+
+grpc::ServerUnaryReactor* MinioFileService::DescribeMinio(
+    grpc::CallbackServerContext* context, const v1::DescribeMinioRequest* /*request*/,
+    v1::DescribeMinioResponse* response) {
+  grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+  const absl::Status status = Post(*context, [reactor, response](const Offer& offer) {
+    for (const std::string& disk : offer.disks) response->add_disks(disk);
+    response->set_running(PrintableText(CheckNoMinioRuns(offer.disks).message()));
+    response->set_last_write_unix_ns(LastMinioWrite(offer.disks));
+    response->set_consumes(offer.consumes);
+    response->set_wrapping_key_id(security::WrappingKeyId());
+    reactor->Finish(grpc::Status::OK);
+  });
+  if (!status.ok()) reactor->Finish(ToGrpc(status));
+  return reactor;
+}
+
+grpc::ServerWriteReactor<v1::AccessMinioResponse>* MinioFileService::AccessMinio(
+    grpc::CallbackServerContext* context, const v1::AccessMinioRequest* request) {
+  auto* const stream = new ResultStream();
+  const absl::Status status = Post(*context, [stream, request](const Offer& offer) {
+    stream->Send(RunOfferedSteps(offer, *request, *stream));
+  });
+  if (!status.ok()) stream->Send(status);
+  return stream;
+}
+
+namespace {
+
+// For a huge directory on a slow disk. The connection's keepalive notices a lost machine earlier.
+constexpr absl::Duration kFileCallTimeout = absl::Minutes(30);
+constexpr absl::Duration kDescribeTimeout = absl::Seconds(10);
+constexpr absl::Duration kOutagePause = absl::Milliseconds(500);
+constexpr absl::Duration kOutageLogInterval = absl::Seconds(10);
+// Keeps a request with paths of the greatest length below the limit of a message.
+constexpr size_t kStepsPerCallMax = 512;
+
+struct FileCall {
+  std::vector<size_t> indexes;  // of its steps among all
+  v1::AccessMinioRequest request;
+  grpc::ClientContext context;
+  std::unique_ptr<v1::MinioFiles::Stub> stub;
+  std::unique_ptr<grpc::ClientReader<v1::AccessMinioResponse>> reader;
+};
+
+absl::StatusOr<std::vector<FileResult>> ReceiveResults(const std::string& host, FileCall& call) {
+  std::vector<FileResult> results;
+  bool in_order = true;
+  for (v1::AccessMinioResponse response; call.reader->Read(&response);) {
+    for (auto& piece : *response.mutable_pieces()) {
+      if (piece.step() == results.size()) results.emplace_back();
+      in_order &= size_t{piece.step()} + 1 == results.size();
+      if (!in_order) continue;
+      FileResult& result = results.back();
+      result.directory.subdirectories.insert(piece.subdirectories().begin(),
+                                             piece.subdirectories().end());
+      result.directory.files.insert(piece.files().begin(), piece.files().end());
+      if (result.bytes.empty()) result.bytes.swap(*piece.mutable_data());
+      result.bytes += piece.data();
+      result.status = absl::Status(static_cast<absl::StatusCode>(piece.code()),
+                                   absl::StrCat(host, ": ", piece.message()));
+      result.used_bytes = piece.used_bytes();
+      result.server_id = piece.server_id();
+    }
+  }
+  RETURN_IF_ERROR(FromGrpc(call.reader->Finish()));
+  if (!in_order || results.size() != call.indexes.size())
+    return absl::InternalError("its response does not match the request");
+  return results;
+}
+
+}  // namespace
+
+RemoteDisks::RemoteDisks(Options options, const client::Cancellation& cancel)
+    : options_(std::move(options)), cancel_(cancel) {}
+
+std::vector<FileResult> RemoteDisks::Run(absl::Span<const FileStep> steps) {
+  std::vector<FileResult> results(steps.size());
+  std::set<size_t> open;
+  const std::string own = options_.own_host + "/";
+  // The service names the file systems, and guards the removals.
+  const bool only_reads = std::ranges::all_of(
+      steps, [](const FileStep& step) { return step.kind < FileStep::kMeasure; });
+  for (size_t i = 0; i < steps.size(); ++i) {
+    if (!only_reads || !steps[i].path.starts_with(own)) {
+      open.insert(open.end(), i);
+      continue;
+    }
+    FileStep local = steps[i];
+    local.path.erase(0, own.size() - 1);
+    results[i] = s3::importer::minio::RunStep(nullptr, local);
+  }
+  while (!open.empty()) {
+    std::map<std::string, FileCall> calls;
+    for (const size_t index : open) {
+      const FileStep& step = steps[index];
+      const std::string host = step.path.substr(0, step.path.find('/'));
+      FileCall& call = calls[host];
+      if (call.indexes.size() == kStepsPerCallMax) continue;
+      call.indexes.push_back(index);
+      v1::AccessMinioRequest::Step& sent = *call.request.add_steps();
+      sent.set_kind(step.kind);
+      sent.set_path(step.path.substr(host.size()));
+      sent.set_size_bytes(step.size_bytes);
+      sent.set_offset(step.offset);
+    }
+    for (auto& [host, call] : calls) {
+      PrepareContext(call.context, options_.cluster_id, kFileCallTimeout);
+      call.stub = v1::MinioFiles::NewStub(channels_.Get(host));
+      call.reader = call.stub->AccessMinio(&call.context, call.request);
+    }
+    absl::Status outage;
+    for (auto& [host, call] : calls) {
+      auto received = ReceiveResults(host, call);
+      if (!received.ok()) outage = NoteOutage(host, received.status());
+      for (size_t i = 0; received.ok() && i < received->size(); ++i) {
+        results[call.indexes[i]] = std::move((*received)[i]);
+        open.erase(call.indexes[i]);
+      }
+    }
+    if (outage.ok() || !cancel_.WaitFor(kOutagePause)) continue;
+    for (const size_t index : open) results[index].status = outage;
+    break;
+  }
+  return results;
+}
+
+absl::StatusOr<std::vector<std::string>> RemoteDisks::Poll() {
+  std::vector<std::string> disks;
+  for (const std::string& host : options_.hosts) {
+    const auto found = CallServer<v1::DescribeMinioResponse>(
+        *channels_.Get(host), options_.cluster_id, v1::DescribeMinioRequest(), kDescribeTimeout);
+    if (!found.ok()) return NoteOutage(host, found.status());
+    {
+      const absl::MutexLock lock(&mu_);
+      const int64_t time = found->last_write_unix_ns();
+      int64_t& known = last_write_by_host_.emplace(host, time).first->second;
+      last_write_ = std::max(last_write_ + (time > known ? 1 : 0), time);
+      known = std::max(known, time);
+    }
+    if (!found->running().empty() && !options_.minio_may_run)
+      return absl::UnavailableError(absl::StrCat(host, ": ", found->running()));
+    if (options_.consumes && !found->consumes())
+      return absl::UnavailableError(absl::StrCat("start ", host, " with --minio-data consume too"));
+    // A machine that began empty already depends on its key, and could not restart with another.
+    if (!found->disks().empty() && options_.wrapping_key_id.has_value() &&
+        options_.wrapping_key_id != found->wrapping_key_id()) {
+      return absl::UnavailableError(
+          absl::StrCat("MINIO_KMS_SECRET_KEY differs between this machine and ", host,
+                       "; restart the one that lacks MinIO's value"));
+    }
+    for (const std::string& disk : found->disks()) disks.push_back(host + disk);
+  }
+  return disks;
+}
+
+int64_t RemoteDisks::last_write() const {
+  const absl::MutexLock lock(&mu_);
+  return last_write_;
+}
+
+bool RemoteDisks::TakeOutage() {
+  const absl::MutexLock lock(&mu_);
+  return std::exchange(had_outage_, false);
+}
+
+absl::Status RemoteDisks::NoteOutage(const std::string& host, const absl::Status& failure) {
+  const std::string why =
+      absl::StrCat("the conversion needs ballastd on ", host, " (", failure.message(), ")");
+  const SteadyTime now = RealClock().SteadyNow();
+  bool logs = false;
+  {
+    const absl::MutexLock lock(&mu_);
+    had_outage_ = true;
+    logs = !next_log_.has_value() || now >= *next_log_;
+    if (logs) next_log_ = now + kOutageLogInterval;
+  }
+  if (logs) LogWarning("ballastd.waits", {{"why", why}});
+  return absl::UnavailableError(why);
+}
+
+}  // namespace ballast::standalone

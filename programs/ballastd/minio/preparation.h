@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <iosfwd>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "importer/minio/disk_conversion.h"
+#include "programs/ballastd/options.h"
+
+namespace ballast::standalone {
+
+// --minio-data prepare (docs/internals/decisions/0059-prepared-conversion.md).
+
+// In the record of the conversion, until the store has MinIO's final versions.
+inline constexpr char kPreparedField[] = "prepared";
+
+// Lowers the CPU and I/O priority of this thread, and of those that it starts.
+void YieldToMinio();
+
+// Before the disks are changed, and before there are other threads. FAILED_PRECONDITION if there is
+// nothing to prepare, or no room for a store.
+absl::Status BeginPreparation(const Options& options);
+
+// FAILED_PRECONDITION if the mode would serve a prepared store, or delete from any other.
+absl::Status CheckPreparedState(const ConversionFlags& flags, const StartRecord& record,
+                                bool has_minio_files);
+
+// For a prepared store that serves without a switch, which would have turned undo on again.
+absl::Status RestoreUndoWindows(client::Client& client);
+
+// Calls `round` until the store has caught up, or a few times. Returns the report for the operator.
+absl::StatusOr<std::string> RunPreparation(
+    const s3::importer::DiskSurvey& survey,
+    absl::FunctionRef<absl::StatusOr<s3::importer::ConversionResult>()> round);
+
+// Prints it and returns the exit status. FAILED_PRECONDITION if it is empty.
+absl::StatusOr<int> EndPreparation(const std::string& report, std::ostream& out);
+
+// What a conversion tells the operator. Errors are FAILED_PRECONDITION, with the remedy.
+
+// Whether this process can create its store on a disk of MinIO.
+absl::Status CheckMayNestStore(const std::string& disk);
+
+void LogEach(const char* event, const std::vector<std::string>& lines);
+absl::Status RefuseLoss(uint64_t count, const std::vector<std::string>& listed);
+std::string ImportAdvice(const std::vector<std::string>& disks, bool of_several_machines);
+
+// Whether the store may serve. Logs the failures, and the notes that the survey did not have.
+absl::Status JudgeConversion(const s3::importer::DiskSurvey& survey,
+                             const s3::importer::ConversionResult& result, bool skip_unconvertible);
+std::string SummarizeConversion(const s3::importer::DiskSurvey& survey,
+                                const s3::importer::ConversionResult& result,
+                                bool resumes_consuming);
+
+// Empty, or ". " and a sentence with the --erasure that fits and what it gives up.
+std::string ShortageAdvice(const s3::importer::SpaceNeeds& needs, bool of_several_machines);
+
+// For the greeting. A note that many buckets share does not displace the others.
+std::vector<std::string> SelectConversionNotes(const std::vector<std::string>& notes);
+
+}  // namespace ballast::standalone

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "catalog/config/check_budget.h"
+#include "replication/core/key_comparison.h"
+
+namespace ballast::replication {
+
+// What the checks of one target have found (docs/internals/protocols/copy_check.md). Pure.
+
+// Bytes of the version with this generation.
+struct DataRange {
+  uint64_t generation = 0;
+  uint64_t offset = 0;
+  uint64_t size = 0;
+};
+
+struct CheckedKey {
+  std::string name;  // at the destination
+  bool in_source = true;
+  bool pending = false;  // so it was not compared
+  KeyDifference difference = {};
+  DataRange damage = {};    // where the data differs; of size 0 if it does not
+  bool unreadable = false;  // the damage is a failure to read, which may pass
+  bool resent = false;
+  bool unread = false;  // a side did not provide the data
+  uint64_t read_bytes = 0;
+
+  bool repaired() const { return resent && !difference.has_gap; }
+};
+
+struct PassCounts {
+  uint64_t keys = 0;
+  uint64_t read_bytes = 0;
+  uint64_t repaired_keys = 0;
+  uint64_t expired_keys = 0;
+  uint64_t unread_keys = 0;
+  uint64_t unnamed_keys = 0;  // that differ, and did not fit into CheckState::differences
+  bool lost_bucket = false;
+};
+
+struct KnownDifference {
+  std::string detail;
+  DataRange damage;
+  bool repaired = false;  // or only suspected: it is kept to read `damage` again
+  uint64_t pass = 0;      // that saw the key last
+};
+
+struct CheckState {
+  static constexpr size_t kDifferencesMax = 32;
+  static constexpr size_t kErrorBytesMax = 500;
+
+  // What was known under another id of the target is void.
+  void Bind(uint64_t target_id);
+  // The destination may have lost the copy. A pass must begin and end before it counts as complete again.
+  void Suspect();
+  // Binds, and continues the running pass or begins one.
+  void Resume(uint64_t target_id, uint64_t now_unix_ms);
+  // Data counts as lost only if it was unreadable in an earlier pass too. Until then, this removes the difference.
+  void DeferUnreadable(CheckedKey& key) const;
+  // Counts the next key of the pass.
+  void Add(const CheckedKey& key);
+  void Finish(uint64_t now_unix_ms);
+  // Updates only `differences`. False if a difference that was not repaired has found no place there.
+  bool Remember(const CheckedKey& key);
+
+  // The range that differed last time, if one of these versions has it.
+  std::vector<DataRange> KnownDamage(absl::string_view key,
+                                     const std::vector<DataRange>& versions) const;
+  // Those that could not be repaired.
+  uint64_t DifferingKeys() const;
+
+  uint64_t target = 0;
+  uint64_t pass = 0;
+  bool running = false;
+  std::string cursor;  // the last key of the running pass
+  uint64_t started_unix_ms = 0;
+  uint64_t worked_unix_ms = 0;
+  uint64_t finished_unix_ms = 0;
+  PassCounts current;
+  PassCounts last;
+  std::map<std::string, KnownDifference> differences;  // by key
+  bool remote_versioned = false;
+  uint64_t failures = 0;  // in a row
+  std::string error;
+  std::string bucket_created;  // as the destination lists it; empty: unknown
+  bool suspected = false;
+  std::string unreachable;  // why the remote bucket could not be asked last time
+};
+
+// When the background check runs, and what it reads (docs/internals/protocols/copy_check.md). Pure.
+
+// What the checks of a destination have used in the current interval.
+struct CheckUsage {
+  uint64_t since_unix_ms = 0;
+  uint64_t requests = 0;
+  uint64_t bytes = 0;
+};
+
+// Starts a new interval if the last has ended. Overdrafts are carried over, and savings are not.
+CheckUsage AdvanceUsage(const CheckUsage& usage, const s3::CheckBudget& budget,
+                        uint64_t now_unix_ms);
+
+// Whether a pass is to begin or continue, for a target that has had its rules since `since_unix_ms`.
+bool IsCheckDue(const CheckState& state, const s3::CheckBudget& budget, uint64_t since_unix_ms,
+                uint64_t now_unix_ms);
+
+// The ranges to read of a key with these versions, in one of a destination's `target_count` buckets.
+// While a bucket does not change, successive passes read every byte of it.
+std::vector<DataRange> PlanSample(const CheckState& state, const s3::CheckBudget& budget,
+                                  const CheckUsage& usage, size_t target_count,
+                                  absl::string_view key, const std::vector<DataRange>& versions);
+
+}  // namespace ballast::replication

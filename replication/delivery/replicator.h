@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+
+#include "catalog/keys/key_ring_store.h"
+#include "client/public/client.h"
+
+namespace ballast::replication {
+
+// Delivers what the shards have recorded for other stores (docs/internals/protocols/delivery.md). One thread polls
+// the master groups, and starts a Lane for each group and target that has pending keys. Any number of endpoints
+// may run one. The destructor interrupts the transfers, and acknowledges what has arrived.
+class Replicator {
+ public:
+  // Both outlive it.
+  Replicator(client::Client& client, s3::KeyRingStore& ring);
+  ~Replicator();
+
+ private:
+  class Poller;
+  const std::unique_ptr<Poller> poller_;
+};
+
+}  // namespace ballast::replication

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "replication/transfer/report.h"
+
+namespace ballast::s3::importer {
+
+// The settings of a bucket. A dry run only counts the changes.
+
+// Reads the state of both buckets into `job`, creates the destination's if it is missing, and
+// copies the settings that must precede the objects: the ACL, the policy's Denies and default encryption. Where objects could be
+// public before the source's policy applies, it closes the bucket until CopyRemainingSettings sets that policy.
+absl::Status PrepareBucket(BucketJob& job);
+
+// Whether the bucket of `request` has neither objects nor earlier versions.
+absl::StatusOr<bool> IsBucketEmpty(Store& store, StoreRequest request);
+
+absl::Status SetVersioning(BucketJob& job, Versioning state);
+
+// Without a default retention, which would lock versions that have none.
+absl::Status EnableObjectLock(BucketJob& job);
+
+// Copies the other settings, and notes in the report those that it cannot copy. If `objection` is
+// not empty, it is the reason to withhold settings that delete or publish objects.
+void CopyRemainingSettings(const BucketJob& job, absl::string_view objection);
+
+// A bucket's setting that an import has set follows the source in later runs, until somebody changes it
+// at the destination (docs/internals/formats/origin_records.md). Documents are translated ones.
+
+// Whether an import has left the destination's setting as `document`, which is empty for none.
+bool IsImportedSetting(const BucketJob& job, const char* subresource, const std::string& document);
+// That is durable after the next SaveOrigins.
+void NoteImportedSetting(const BucketJob& job, const char* subresource,
+                         const std::string& document);
+absl::Status SaveOrigins(const BucketJob& job);
+
+// Before any object is copied, takes out of force what the source has revoked: the Allows of a policy, lifecycle
+// rules, grants and the owner. The source's new settings follow the objects. Sets job.replaces_policy.
+//   FAILED_PRECONDITION   a setting of the destination's own would open or delete the source's objects
+absl::Status WithdrawRevokedSettings(BucketJob& job);
+
+// For a bucket that the source no longer has. Its objects stay, but an imported policy loses its Allows.
+absl::Status CloseRemovedBucket(BucketJob& job);
+
+}  // namespace ballast::s3::importer

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "s3/api/call.h"
+
+// One handler for each operation. It sends its response if it succeeds. If it fails it has sent
+// nothing, or the connection must be closed.
+
+namespace ballast::s3 {
+
+// put.cc
+absl::Status PutObject(Call& call);
+absl::Status PostObject(Call& call);
+
+// get.cc
+absl::Status GetObject(Call& call);
+absl::Status HeadObject(Call& call);
+absl::Status GetObjectAttributes(Call& call);
+
+// copy.cc
+absl::Status CopyObject(Call& call);
+absl::Status UploadPartCopy(Call& call);
+
+// delete.cc
+absl::Status DeleteObject(Call& call);
+absl::Status DeleteObjects(Call& call);
+
+// list.cc
+absl::Status ListBuckets(Call& call);
+absl::Status ListObjects(Call& call);
+absl::Status ListObjectsV2(Call& call);
+absl::Status ListVersions(Call& call);
+absl::Status ListUploads(Call& call);
+
+// multipart.cc
+absl::Status CreateUpload(Call& call);
+absl::Status PutPart(Call& call);
+absl::Status AbortUpload(Call& call);
+absl::Status ListParts(Call& call);
+
+// multipart_complete.cc
+absl::Status CompleteUpload(Call& call);
+
+// bucket.cc
+absl::Status CreateBucket(Call& call);
+absl::Status DeleteBucket(Call& call);
+absl::Status HeadBucket(Call& call);
+absl::Status GetBucketLocation(Call& call);
+absl::Status GetBucketCors(Call& call);
+absl::Status PutBucketCors(Call& call);
+absl::Status DeleteBucketCors(Call& call);
+absl::Status GetBucketLifecycle(Call& call);
+absl::Status PutBucketLifecycle(Call& call);
+absl::Status DeleteBucketLifecycle(Call& call);
+absl::Status GetBucketWebsite(Call& call);
+absl::Status PutBucketWebsite(Call& call);
+absl::Status DeleteBucketWebsite(Call& call);
+
+// tagging.cc
+absl::Status GetObjectTagging(Call& call);
+absl::Status PutObjectTagging(Call& call);
+absl::Status DeleteObjectTagging(Call& call);
+absl::Status GetBucketTagging(Call& call);
+absl::Status PutBucketTagging(Call& call);
+absl::Status DeleteBucketTagging(Call& call);
+
+// versioning.cc
+absl::Status GetBucketVersioning(Call& call);
+absl::Status PutBucketVersioning(Call& call);
+absl::Status GetObjectLockConfiguration(Call& call);
+absl::Status PutObjectLockConfiguration(Call& call);
+absl::Status GetObjectRetention(Call& call);
+absl::Status PutObjectRetention(Call& call);
+absl::Status GetObjectLegalHold(Call& call);
+absl::Status PutObjectLegalHold(Call& call);
+
+// encryption.cc
+absl::Status GetBucketEncryption(Call& call);
+absl::Status PutBucketEncryption(Call& call);
+absl::Status DeleteBucketEncryption(Call& call);
+
+// access.cc
+absl::Status GetObjectAcl(Call& call);
+absl::Status PutObjectAcl(Call& call);
+absl::Status GetBucketAcl(Call& call);
+absl::Status PutBucketAcl(Call& call);
+absl::Status GetBucketPolicy(Call& call);
+absl::Status PutBucketPolicy(Call& call);
+absl::Status DeleteBucketPolicy(Call& call);
+absl::Status GetBucketPolicyStatus(Call& call);
+absl::Status GetOwnershipControls(Call& call);
+absl::Status PutOwnershipControls(Call& call);
+absl::Status DeleteOwnershipControls(Call& call);
+absl::Status GetPublicAccessBlock(Call& call);
+absl::Status PutPublicAccessBlock(Call& call);
+absl::Status DeletePublicAccessBlock(Call& call);
+
+}  // namespace ballast::s3

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "s3/auth/signature_v4.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "catalog/protocol/s3_error.h"
+#include "catalog/protocol/uri_coding.h"
+#include "common/base/check.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr absl::string_view kAlgorithm = "AWS4-HMAC-SHA256";
+constexpr size_t kCredentialBytesMax = 512;
+constexpr int64_t kValidSecondsMax = 7 * 24 * 3600;
+
+absl::Status ReadTime(absl::string_view time, const ErrorCode& code, SignatureV4& signature) {
+  if (!absl::ParseTime("%E4Y%m%dT%H%M%SZ", time, &signature.signed_at, nullptr)) {
+    return MakeError(code, "x-amz-date must have the form 20261222T101500Z");
+  }
+  if (!absl::StartsWith(time, signature.credential.date)) {
+    return MakeError(code, "the credential's date is not that of the signature");
+  }
+  signature.time = std::string(time);
+  return absl::OkStatus();
+}
+
+absl::Status ReadSignedHeaders(absl::string_view names, const ErrorCode& code,
+                               SignatureV4& signature) {
+  signature.signed_headers = absl::StrSplit(names, ';');
+  if (!absl::c_linear_search(signature.signed_headers, "host")) {
+    return MakeError(code, "the Host header must be signed");
+  }
+  return absl::OkStatus();
+}
+
+// One blank for each run of blanks.
+void AppendTrimmed(absl::string_view value, std::string& text) {
+  bool blank = false;
+  for (const char c : value) {
+    if (c == ' ' && blank) {
+      continue;
+    }
+    blank = c == ' ';
+    text += c;
+  }
+}
+
+void AppendHeaders(const Request& request, const std::vector<std::string>& names,
+                   std::string& text) {
+  for (const std::string& name : names) {
+    absl::StrAppend(&text, name, ":");
+    absl::string_view separator;
+    for (const HeaderField& field : request.headers) {
+      if (field.name == name) {
+        absl::StrAppend(&text, separator);
+        AppendTrimmed(field.value, text);
+        separator = ",";
+      }
+    }
+    // Proxies such as nginx consume these two after the client has signed them.
+    if (separator.empty() && name == "expect") text += "100-continue";
+    if (separator.empty() && name == "transfer-encoding") text += "chunked";
+    text += '\n';
+  }
+  absl::StrAppend(&text, "\n", absl::StrJoin(names, ";"), "\n");
+}
+
+template <typename Text>
+std::string SortedQuery(std::vector<std::pair<Text, Text>> parameters, bool by_value = true) {
+  std::stable_sort(parameters.begin(), parameters.end(), [by_value](const auto& a, const auto& b) {
+    return by_value ? a < b : a.first < b.first;
+  });
+  return absl::StrJoin(parameters, "&", absl::PairFormatter("="));
+}
+
+std::string QueryAsSent(absl::string_view raw_query) {
+  std::vector<std::pair<absl::string_view, absl::string_view>> parameters;
+  for (const absl::string_view part : absl::StrSplit(raw_query, '&', absl::SkipEmpty())) {
+    if (!absl::StartsWith(part, "X-Amz-Signature=")) {
+      parameters.emplace_back(absl::StrSplit(part, absl::MaxSplits('=', 1)));
+    }
+  }
+  return SortedQuery(std::move(parameters));
+}
+
+absl::StatusOr<std::string> QueryEncodedAgain(absl::string_view raw_query, bool by_value) {
+  ASSIGN_OR_RETURN(const Query query, ParseQuery(raw_query));
+  std::vector<std::pair<std::string, std::string>> parameters;
+  for (const QueryParameter& parameter : query.parameters()) {
+    if (parameter.name != "X-Amz-Signature") {
+      parameters.emplace_back(UriEncode(parameter.name, Slash::kEncoded),
+                              UriEncode(parameter.value, Slash::kEncoded));
+    }
+  }
+  return SortedQuery(std::move(parameters), by_value);
+}
+
+// Whoever holds a presigned URL must not be able to make another request of it.
+absl::Status CheckAllSigned(const Request& request, const SignatureV4& claimed) {
+  for (const HeaderField& field : request.headers) {
+    if (absl::StartsWith(field.name, "x-amz-") && field.name != "x-amz-content-sha256" &&
+        !absl::c_linear_search(claimed.signed_headers, field.name)) {
+      return MakeError(kAccessDenied, absl::StrCat("the header ", field.name, " is not signed"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::string CredentialV4::Scope() const {
+  return absl::StrCat(date, "/", region, "/", service, "/aws4_request");
+}
+
+absl::StatusOr<CredentialV4> ParseCredentialV4(absl::string_view text) {
+  std::vector<std::string> parts = absl::StrSplit(text, '/');
+  const size_t count = parts.size();
+  if (count < 5 || text.size() > kCredentialBytesMax || parts[count - 1] != "aws4_request" ||
+      parts[0].empty()) {
+    return MakeError(kAuthorizationMalformed,
+                     "a credential is KEY/DATE/REGION/SERVICE/aws4_request");
+  }
+  return CredentialV4{absl::StrJoin(parts.begin(), parts.end() - 4, "/"), parts[count - 4],
+                      parts[count - 3], parts[count - 2]};
+}
+
+absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request, absl::string_view body_hash) {
+  absl::string_view text = request.Get("authorization");
+  if (!absl::ConsumePrefix(&text, kAlgorithm)) {
+    return MakeError(kAuthorizationMalformed, "unknown authorization scheme");
+  }
+  absl::string_view credential;
+  absl::string_view signed_headers;
+  SignatureV4 signature;
+  for (absl::string_view part : absl::StrSplit(text, ',')) {
+    part = absl::StripAsciiWhitespace(part);
+    if (absl::ConsumePrefix(&part, "Credential=")) {
+      credential = part;
+    } else if (absl::ConsumePrefix(&part, "SignedHeaders=")) {
+      signed_headers = part;
+    } else if (absl::ConsumePrefix(&part, "Signature=")) {
+      signature.signature = std::string(part);
+    }
+  }
+  ASSIGN_OR_RETURN(signature.credential, ParseCredentialV4(credential));
+  RETURN_IF_ERROR(ReadSignedHeaders(signed_headers, kAuthorizationMalformed, signature));
+  RETURN_IF_ERROR(ReadTime(request.Get("x-amz-date"), kAccessDenied, signature));
+  signature.payload_hash =
+      std::string(body_hash.empty() ? request.Get("x-amz-content-sha256") : body_hash);
+  if (signature.payload_hash.empty()) {
+    return MakeError(kInvalidRequest, "the header x-amz-content-sha256 is missing");
+  }
+  return signature;
+}
+
+absl::StatusOr<SignatureV4> ParseQueryV4(const Request& request, const Query& query) {
+  if (query.Get("X-Amz-Algorithm") != kAlgorithm) {
+    return MakeError(kAuthorizationQueryError, "an unknown X-Amz-Algorithm");
+  }
+  SignatureV4 signature;
+  signature.signature = std::string(query.Get("X-Amz-Signature"));
+  ASSIGN_OR_RETURN(signature.credential, ParseCredentialV4(query.Get("X-Amz-Credential")));
+  RETURN_IF_ERROR(
+      ReadSignedHeaders(query.Get("X-Amz-SignedHeaders"), kAuthorizationQueryError, signature));
+  RETURN_IF_ERROR(ReadTime(query.Get("X-Amz-Date"), kAuthorizationQueryError, signature));
+  int64_t seconds = 0;
+  if (!absl::SimpleAtoi(query.Get("X-Amz-Expires"), &seconds) || seconds > kValidSecondsMax) {
+    return MakeError(seconds > kValidSecondsMax ? kAccessDenied : kAuthorizationQueryError,
+                     "X-Amz-Expires must be 1 to 604800 seconds");
+  }
+  signature.valid_for = absl::Seconds(seconds);
+  signature.payload_hash = absl::c_linear_search(signature.signed_headers, "x-amz-content-sha256")
+                               ? std::string(request.Get("x-amz-content-sha256"))
+                               : "UNSIGNED-PAYLOAD";
+  return signature;
+}
+
+std::string DeriveKeyV4(absl::string_view secret, const CredentialV4& credential) {
+  const std::string day = HmacSha256(absl::StrCat("AWS4", secret), credential.date);
+  const std::string region = HmacSha256(day, credential.region);
+  return HmacSha256(HmacSha256(region, credential.service), "aws4_request");
+}
+
+std::string SignTextV4(absl::string_view key, absl::string_view algorithm, absl::string_view time,
+                       absl::string_view scope, absl::string_view lines) {
+  return absl::BytesToHexString(
+      HmacSha256(key, absl::StrCat(algorithm, "\n", time, "\n", scope, "\n", lines)));
+}
+
+absl::Status VerifyV4(const Request& request, const SignatureV4& claimed, absl::string_view key) {
+  RETURN_IF_ERROR(CheckAllSigned(request, claimed));
+  const RawTarget target = SplitTarget(request.target);
+  std::string rest = "\n";
+  AppendHeaders(request, claimed.signed_headers, rest);
+  rest += claimed.payload_hash;
+  const auto fits = [&](absl::string_view path, absl::string_view query) {
+    const std::string hash = Sha256(absl::StrCat(request.method, "\n", path, "\n", query, rest));
+    return EqualSecrets(SignTextV4(key, kAlgorithm, claimed.time, claimed.credential.Scope(),
+                                   absl::BytesToHexString(hash)),
+                        claimed.signature);
+  };
+  if (fits(target.path, QueryAsSent(target.query))) {
+    return absl::OkStatus();
+  }
+  // Decoded as target.h does it: what was signed must be what is done.
+  ASSIGN_OR_RETURN(const std::string path, UriDecode(target.path, Plus::kIsSpace));
+  // MinIO's Go client keeps the order of a repeated parameter's values.
+  for (const bool by_value : {true, false}) {
+    ASSIGN_OR_RETURN(const std::string query, QueryEncodedAgain(target.query, by_value));
+    if (fits(UriEncode(path, Slash::kKept), query)) {
+      return absl::OkStatus();
+    }
+  }
+  return MakeError(kSignatureDoesNotMatch, "the signature does not match; check the secret key");
+}
+
+namespace {
+
+struct FreeContext {
+  void operator()(EVP_MD_CTX* context) const { EVP_MD_CTX_free(context); }
+};
+
+std::string Digest(const EVP_MD* kind, absl::string_view a, absl::string_view b) {
+  static thread_local const std::unique_ptr<EVP_MD_CTX, FreeContext> context(EVP_MD_CTX_new());
+  std::string value(EVP_MD_get_size(kind), '\0');
+  CHECK(EVP_DigestInit_ex(context.get(), kind, nullptr) == 1 &&
+        EVP_DigestUpdate(context.get(), a.data(), a.size()) == 1 &&
+        EVP_DigestUpdate(context.get(), b.data(), b.size()) == 1 &&
+        EVP_DigestFinal_ex(context.get(), reinterpret_cast<unsigned char*>(value.data()),
+                           nullptr) == 1);
+  return value;
+}
+
+// Looked up once: OpenSSL's own look-up costs more than the hash of a short text.
+const EVP_MD* Sha256Kind() {
+  static const EVP_MD* const kind = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  return kind;
+}
+const EVP_MD* Sha1Kind() {
+  static const EVP_MD* const kind = EVP_MD_fetch(nullptr, "SHA1", nullptr);
+  return kind;
+}
+
+// RFC 2104, for the same reason.
+std::string Hmac(const EVP_MD* kind, absl::string_view key, absl::string_view text) {
+  const auto block_bytes = static_cast<size_t>(EVP_MD_get_block_size(kind));
+  std::string inner = key.size() > block_bytes ? Digest(kind, key, "") : std::string(key);
+  inner.resize(block_bytes, '\0');
+  std::string outer = inner;
+  for (size_t i = 0; i < block_bytes; ++i) {
+    inner[i] ^= 0x36;
+    outer[i] ^= 0x5c;
+  }
+  return Digest(kind, outer, Digest(kind, inner, text));
+}
+
+}  // namespace
+
+std::string Sha256(absl::string_view text) { return Digest(Sha256Kind(), text, ""); }
+
+std::string HmacSha256(absl::string_view key, absl::string_view text) {
+  return Hmac(Sha256Kind(), key, text);
+}
+
+std::string HmacSha512(absl::string_view key, absl::string_view text) {
+  return Hmac(EVP_sha512(), key, text);
+}
+
+std::string HmacSha1(absl::string_view key, absl::string_view text) {
+  return Hmac(Sha1Kind(), key, text);
+}
+
+bool EqualSecrets(absl::string_view a, absl::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "s3/events/webhook_sender.h"
+
+#include <curl/curl.h>
+
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "catalog/protocol/curl_handles.h"
+#include "common/cli/text_file.h"
+#include "common/env/clock.h"
+#include "common/env/files/system_authorities.h"
+#include "s3/events/delivery_round.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr size_t kWebhookUrlBytesMax = 4096;
+constexpr int kSenderPollMs = 1000;
+
+size_t DiscardResponse(char* /*data*/, size_t /*one*/, size_t size, void* /*context*/) {
+  return size;
+}
+
+// One request, which is in flight from its construction.
+class EventPost {
+ public:
+  EventPost(CurlConnections& connections, const Webhook& webhook, const v1::Event& event,
+            const std::string& body)
+      : request_(connections, webhook.url, /*use_proxy=*/false), event_(event) {
+    request_.AddHeader("Content-Type: application/json");
+    request_.AddHeader("Expect:");
+    if (!webhook.token.empty()) {
+      // As in MinIO, a token with a space names its own scheme.
+      const bool is_whole = webhook.bare_token || absl::StrContains(webhook.token, ' ');
+      request_.AddHeader(absl::StrCat("Authorization: ", is_whole ? "" : "Bearer ", webhook.token));
+    }
+    request_.Set(CURLOPT_TIMEOUT_MS,
+                 CurlNumber{absl::ToInt64Milliseconds(DeliveryRound::kRequestTimeout)});
+    request_.Set(CURLOPT_USERAGENT, "ballast");
+    request_.Set(CURLOPT_POSTFIELDSIZE, static_cast<CurlNumber>(body.size()));
+    request_.Set(CURLOPT_COPYPOSTFIELDS, body.c_str());
+    request_.Set(CURLOPT_WRITEFUNCTION, &DiscardResponse);
+    if (!webhook.certificates.empty() && webhook.configured) {
+      static const auto* const kSystem =
+          new std::string(cli::ReadTextFile(SystemAuthoritiesFile()).value_or(""));
+      request_.TrustCertificates(absl::StrCat(webhook.certificates, "\n", *kSystem));
+    } else if (!webhook.certificates.empty()) {
+      request_.TrustCertificates(webhook.certificates);
+    }
+    request_.Start();
+  }
+
+  CURL* handle() const { return request_.handle(); }
+
+  // Reports the outcome to the round, and returns it.
+  absl::Status Finish(CURLcode code, DeliveryRound& round) const {
+    CurlNumber sent_bytes = 0;
+    curl_easy_getinfo(handle(), CURLINFO_REQUEST_SIZE, &sent_bytes);
+    // A receiver that takes the request and then hangs or disconnects counts as it would behind a proxy.
+    const int unanswered = sent_bytes > 0 && code != CURLE_COULDNT_CONNECT ? 502 : 0;
+    const int status = code == CURLE_OK ? request_.http_status() : unanswered;
+    round.OnResponse(event_, status);
+    if (code != CURLE_OK) return absl::UnavailableError(curl_easy_strerror(code));
+    return AcceptsEvent(status) ? absl::OkStatus()
+                                : absl::UnavailableError(
+                                      absl::StrCat("HTTP status ", status, " for ", event_.key()));
+  }
+
+ private:
+  CurlRequest request_;
+  const v1::Event& event_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::string> WebhookOrigin(const std::string& url) {
+  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed(curl_url(), &curl_url_cleanup);
+  const auto part = [&parsed](CURLUPart which) {
+    char* text = nullptr;
+    curl_url_get(parsed.get(), which, &text, CURLU_DEFAULT_PORT);
+    std::string copy = text == nullptr ? "" : text;
+    curl_free(text);
+    return copy;
+  };
+  if (url.size() > kWebhookUrlBytesMax ||
+      !std::all_of(url.begin(), url.end(), absl::ascii_isgraph) || absl::StrContains(url, ":///") ||
+      !(absl::StartsWith(url, "http://") || absl::StartsWith(url, "https://")) ||
+      curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK) {
+    return absl::InvalidArgumentError(
+        "the URL must be http://HOST[:PORT][/PATH] or https://..., in ASCII and without spaces");
+  }
+  return absl::StrCat(part(CURLUPART_SCHEME), "://", part(CURLUPART_HOST), ":",
+                      part(CURLUPART_PORT));
+}
+
+struct WebhookSender::Connections : CurlConnections {};
+
+WebhookSender::WebhookSender() : connections_(std::make_unique<Connections>()) {
+  curl_multi_setopt(connections_->handle(), CURLMOPT_MAXCONNECTS,
+                    CurlNumber{DeliveryRound::kInFlightMax});
+}
+
+WebhookSender::~WebhookSender() = default;
+
+absl::Status WebhookSender::Send(const Webhook& webhook, absl::string_view region,
+                                 DeliveryRound& round, client::Cancellation& stop) {
+  const auto body_of = [&](const v1::Event& event) { return EventBodyFor(webhook, event, region); };
+  return SendBodies(webhook, body_of, round, stop);
+}
+
+absl::Status WebhookSender::SendBodies(const Webhook& webhook,
+                                       absl::FunctionRef<std::string(const v1::Event&)> body_of,
+                                       DeliveryRound& round, client::Cancellation& stop) {
+  CURLM* const multi = connections_->handle();
+  const client::Cancellation::Hook wake(&stop, [multi] { curl_multi_wakeup(multi); });
+  const SteadyTime begun = RealClock().SteadyNow();
+  std::map<CURL*, std::unique_ptr<EventPost>> posts;
+  absl::Status first;
+  while (!stop.cancelled()) {
+    while (const v1::Event* event = round.Next(RealClock().SteadyNow() - begun)) {
+      auto post = std::make_unique<EventPost>(*connections_, webhook, *event, body_of(*event));
+      CURL* const handle = post->handle();
+      posts[handle] = std::move(post);
+    }
+    if (posts.empty()) break;
+    int count = 0;
+    if (curl_multi_perform(multi, &count) != CURLM_OK) return absl::InternalError("libcurl failed");
+    const size_t before = posts.size();
+    while (const CURLMsg* message = curl_multi_info_read(multi, &count)) {
+      CURL* const handle = message->easy_handle;
+      first.Update(posts.at(handle)->Finish(message->data.result, round));
+      posts.erase(handle);
+    }
+    if (posts.size() == before) curl_multi_poll(multi, nullptr, 0, kSenderPollMs, nullptr);
+  }
+  return first;
+}
+
+absl::StatusOr<std::vector<std::string>> ProbeWebhook(const Webhook& webhook,
+                                                      client::Cancellation& cancel) {
+  constexpr int kTimeoutMs = 5000;
+  CurlConnections connections;
+  CurlRequest request(connections, webhook.origin, /*use_proxy=*/false);
+  request.Enable(CURLOPT_CONNECT_ONLY);
+  request.Set(CURLOPT_TIMEOUT_MS, CurlNumber{kTimeoutMs});
+  if (!webhook.certificates.empty()) {
+    request.TrustCertificates(absl::StrCat(
+        webhook.certificates, "\n", cli::ReadTextFile(SystemAuthoritiesFile()).value_or("")));
+  }
+  request.Start();
+  CURLM* const multi = connections.handle();
+  const client::Cancellation::Hook wake(&cancel, [multi] { curl_multi_wakeup(multi); });
+  int count = 0;
+  while (curl_multi_perform(multi, &count) == CURLM_OK && count > 0 && !cancel.cancelled())
+    curl_multi_poll(multi, nullptr, 0, kTimeoutMs, nullptr);
+  const CURLMsg* const message = curl_multi_info_read(multi, &count);
+  if (message == nullptr) return absl::CancelledError("the test was interrupted");
+  const CURLcode code = message->data.result;
+  if (code == CURLE_OK)
+    return std::vector{absl::StrCat("connected to ", webhook.origin, "; no request was sent")};
+  return absl::UnavailableError(
+      absl::StrCat(webhook.origin, ": ", curl_easy_strerror(code), "; check endpoint",
+                   code == CURLE_PEER_FAILED_VERIFICATION ? " and tls_ca" : ""));
+}
+
+}  // namespace ballast::s3

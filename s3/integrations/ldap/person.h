@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "catalog/identity/users.h"
+
+namespace ballast::s3::ldap {
+
+// A user of the directory, and the stored user that stands for it (docs/internals/formats/ldap.md).
+// Pure.
+
+// User::provider. No OpenID provider can have this name.
+inline constexpr char kProvider[] = "LDAP directory";
+// How long the keys of a suspended account are kept.
+inline constexpr absl::Duration kSuspensionMax = absl::Hours(30 * 24);
+
+struct Person {
+  std::string dn;                         // as the directory spells it
+  std::string username = "";              // the login name; empty: unknown
+  std::vector<std::string> groups = {};   // DNs
+  std::string id = "";                    // entryUUID or the like; empty: unknown
+  uint64_t created_unix_ms = 0;           // of the entry; 0: unknown. It is not stored.
+  bool inherits = false;                  // counts as whoever had the DN before. Not stored.
+  std::vector<std::string> aliases = {};  // further login names. Not stored.
+};
+
+// "ldap$" and a hash, the same for all spellings.
+std::string AccountOf(absl::string_view dn);
+inline bool IsDirectoryUser(const client::User& user) { return user.provider == kProvider; }
+
+// Requires: the DN is valid. User::subject is the normalized DN.
+client::User UserOf(const Person& person);
+Person PersonOf(const client::User& user);
+// Since when the directory lacks the user, whose keys then do not work. 0: it has the user.
+uint64_t SuspendedSince(const client::User& user);
+
+// False for a later entry with the same DN.
+bool IsSamePerson(const client::User& user, const Person& found);
+// What the user becomes, given what the directory has at its DN. Nothing: it is removed.
+std::optional<client::User> PlanAccount(client::User user, const std::optional<Person>& found,
+                                        absl::Time now);
+
+// Distinguished names (RFC 4514). Pure.
+
+// The form for people and policies: types in lower case, no optional spaces, UTF-8, and only the
+// necessary escapes. Values keep their case. INVALID_ARGUMENT.
+absl::StatusOr<std::string> NormalizeDn(absl::string_view dn);
+// Equal for all spellings of a DN. Empty if it is invalid. Account names depend on it, so its
+// results must never change.
+std::string DnKey(absl::string_view dn);
+// Also true for the base itself.
+bool IsBelow(absl::string_view dn, absl::string_view base);
+
+// Lower case for Latin, Greek and Cyrillic, with the common accents composed.
+std::string Fold(absl::string_view text);
+
+}  // namespace ballast::s3::ldap

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+
+namespace ballast::s3::oidc {
+
+// The settings of an OpenID provider (docs/s3/openid.md). Pure.
+
+inline constexpr size_t kProvidersMax = 32;
+inline constexpr char kDefaultPolicyClaim[] = "policy";
+inline constexpr absl::string_view kCallbackPath = "/oauth_callback";
+inline constexpr absl::string_view kDiscoveryPath = "/.well-known/openid-configuration";
+
+struct Provider {
+  std::string name;
+  std::string display_name = "";  // on the login page; empty: the name
+
+  // Either a discovery document, or an issuer with a fixed key set. Beside a document, the issuer is
+  // a second name of the provider.
+  std::string config_url = "";
+  std::string issuer = "";
+  std::string jwks = "";
+  std::string certificates = "";  // PEM of the authorities to trust besides the system's
+
+  std::string client_id = "";
+  std::string client_secret = "";        // empty: a public client
+  std::vector<std::string> scopes = {};  // empty: openid, profile and email
+  std::string redirect_uri = "";         // empty: the console does not offer this provider
+  bool claim_userinfo = false;           // also take claims from the userinfo endpoint
+
+  // Either a claim that names policies, or fixed ones.
+  std::string policy_claim = "";
+  std::vector<std::string> role_policies = {};
+  std::string groups_claim = "";  // empty: none
+  // Each claim must have a value that matches one of its patterns, which may contain * and ?.
+  std::map<std::string, std::vector<std::string>> conditions = {};
+  bool any_subject = false;  // allows role policies without conditions
+
+  // Only of the Kubernetes API server, instead of a policy claim or role policies.
+  std::map<std::string, std::vector<std::string>> service_accounts = {};  // ServiceAccountRules
+  std::string pod_directory = "";                                         // as in FetchRequest
+
+  bool operator==(const Provider&) const = default;
+};
+
+// INVALID_ARGUMENT. Quotes no secret.
+absl::Status ValidateProvider(const Provider& provider);
+// 1 to 64 letters, digits, hyphens and underscores.
+bool IsProviderName(absl::string_view name);
+// In printable ASCII, with a host, and without credentials or a fragment.
+bool IsHttpUrl(absl::string_view url);
+// Such a URL without a query whose path ends with kCallbackPath.
+bool IsRedirectUri(absl::string_view url);
+// Without surrounding spaces and empty entries.
+std::vector<std::string> SplitList(absl::string_view text, absl::string_view separators);
+
+// The RoleArn that selects the provider.
+std::string RoleArnOf(const Provider& provider);
+// Whether the role is the provider's name, or the hash of its client id that MinIO uses.
+bool IsRoleOf(const Provider& provider, absl::string_view role_arn);
+
+// The name of the user or session of a subject. It depends on nothing else.
+std::string AccountOf(absl::string_view provider, absl::string_view subject);
+
+// Reads JSON from untrusted sources without exceptions. Pure.
+
+using Json = nlohmann::json;
+
+// Null if the text is not an object, or is nested too deeply.
+Json ParseObject(absl::string_view text);
+// Null if `object` is not one, or has no such member.
+const Json& Member(const Json& object, const std::string& name);
+// Empty if the member is not a string.
+std::string TextOf(const Json& object, const std::string& name);
+// A string, number or boolean, or those in an array, as text.
+std::vector<std::string> ValuesOf(const Json& value);
+// Replaces bytes that are not UTF-8.
+std::string Serialize(const Json& value);
+
+}  // namespace ballast::s3::oidc

@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/chunkserver/rpc/chunk_data_service.h"
+
+#include <unistd.h>
+
+#include <fstream>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/rpc/bulk/raw_block_codec.h"
+#include "common/rpc/deadline.h"
+#include "common/rpc/server/grpc_server.h"
+#include "common/rpc/status_bridge.h"
+#include "common/types/cluster/shard_config.h"
+#include "common/types/error.h"
+#include "services/chunkserver/control/copies/chunk_copier.h"
+#include "services/chunkserver/rpc/bulk_request.h"
+#include "services/chunkserver/rpc/read_stream.h"
+#include "services/chunkserver/rpc/write_stream.h"
+
+namespace ballast::chunkserver {
+namespace {
+
+// Each holds some MiB, and needs a stream at its source.
+constexpr size_t kRunningCopiesMax = 32;
+
+// Calls that end before they begin.
+class RefusedWrite final : public grpc::ServerReadReactor<grpc::ByteBuffer> {
+ public:
+  explicit RefusedWrite(const absl::Status& status) { Finish(ToGrpc(status)); }
+  void OnDone() override { delete this; }
+};
+
+class RefusedRead final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
+ public:
+  explicit RefusedRead(const absl::Status& status) { Finish(ToGrpc(status)); }
+  void OnDone() override { delete this; }
+};
+
+absl::StatusOr<CopyOrder> OrderOf(const v1::CopyChunkRequest& request) {
+  if (request.handle() == 0 || request.sources().empty() ||
+      request.sources_size() > static_cast<int>(kReplicasMax) ||
+      request.offset_bytes() % kBlockBytes != 0 || request.length_bytes() == 0 ||
+      uint64_t{request.offset_bytes()} + request.length_bytes() > kChunkBytesMax) {
+    return InvalidArgument("a copy needs a handle, 1 to 5 sources, and a block-aligned range");
+  }
+  CopyOrder order;
+  for (const v1::ReplicaLocation& source : request.sources()) {
+    RETURN_IF_ERROR(ValidateAddress(source.address()));
+    order.sources.push_back(source);
+  }
+  order.handle = ChunkHandle(request.handle());
+  order.length_bytes = request.length_bytes();
+  order.source_handle = ChunkHandle(request.source_handle());
+  order.source_offset_bytes = request.offset_bytes();
+  if (request.has_crc32c()) {
+    order.crc32c = Crc32c{request.crc32c()};
+  }
+  return order;
+}
+
+absl::Status StoreFromMemory(ChunkStore& store, const ChunkInMemory& chunk) {
+  const absl::string_view data(chunk.data.get(), chunk.length_bytes);
+  if (!data.empty() && data.size() <= store.packed_bytes_max()) {  // a writer would copy it
+    RETURN_IF_ERROR(store.WritePacked({{chunk.handle, data, chunk.crc32c}}).front());
+    if (chunk.rarely_read) store.DropPackedFromCache(chunk.handle);
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const auto writer, store.StartWrite(chunk.handle, chunk.length_bytes));
+  if (chunk.rarely_read) writer->KeepOutOfCache();
+  ASSIGN_OR_RETURN(const VerifiedBlocks blocks, VerifiedBlocks::Verify({data}, chunk.blocks));
+  RETURN_IF_ERROR(writer->Append(blocks));
+  return writer->FinishNew(chunk.length_bytes, chunk.crc32c);
+}
+
+}  // namespace
+
+uint64_t ResidentBytes() {
+  std::ifstream in("/proc/self/statm");
+  uint64_t total = 0;
+  uint64_t resident = 0;
+  in >> total >> resident;
+  return in ? resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)) : 0;
+}
+
+absl::Status ChunkDataService::Enter(const grpc::CallbackServerContext& call, bool is_stream,
+                                     DataContext::Caller caller) {
+  RETURN_IF_ERROR(CheckClusterId(call, context_.options.cluster_id));
+  return context_.Enter(caller, is_stream ? TimeLeft(call.raw_deadline()) : absl::ZeroDuration());
+}
+
+BulkHandler ChunkDataService::bulk_handler() {
+  return [this](const auto& caller) { return ServeBulkRequest(context_, caller); };
+}
+
+grpc::ServerReadReactor<grpc::ByteBuffer>* ChunkDataService::WriteChunk(
+    grpc::CallbackServerContext* call, grpc::ByteBuffer* response) {
+  if (const absl::Status entered = Enter(*call, /*is_stream=*/true, DataContext::Caller::kClient);
+      !entered.ok()) {
+    return new RefusedWrite(entered);
+  }
+  return WriteStream::Start(context_, call, response);
+}
+
+grpc::ServerUnaryReactor* ChunkDataService::WriteSmallChunks(
+    grpc::CallbackServerContext* call, const v1::WriteSmallChunksRequest* request,
+    v1::WriteSmallChunksResponse* response) {
+  grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
+  if (const absl::Status entered = Enter(*call, /*is_stream=*/true, DataContext::Caller::kClient);
+      !entered.ok()) {
+    reactor->Finish(ToGrpc(entered));
+    return reactor;
+  }
+  context_.disk.Post([this, reactor, request, response] {
+    reactor->Finish(ToGrpc(StoreSmallChunks(context_, *request, *response)));
+    context_.Leave(DataContext::Caller::kClient);
+  });
+  return reactor;
+}
+
+bool ChunkDataService::WriteOwn(const v1::WriteSmallChunksRequest& request,
+                                v1::WriteSmallChunksResponse& response, const WriteDone& done) {
+  if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
+  context_.disk.Post([this, &request, &response, done] {
+    done(StoreSmallChunks(context_, request, response));
+    context_.Leave(DataContext::Caller::kClient);
+  });
+  return true;
+}
+
+bool ChunkDataService::WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chunk,
+                                     const WriteDone& done) {
+  if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
+  context_.disk.Post([this, &store, own = chunk, done, begin = RealClock().SteadyNow()]() mutable {
+    const absl::Status status = StoreFromMemory(store, own);
+    own.data.reset();
+    if (status.ok()) context_.OnServed(ForegroundMonitor::Kind::kWrite, begin);
+    done(status);
+    context_.Leave(DataContext::Caller::kClient);
+  });
+  return true;
+}
+
+bool ChunkDataService::LoadOwnChunk(ChunkStore& store, const ChunkRange& range,
+                                    const WriteDone& done) {
+  if (range.ahead) return ReadAhead(store, range, done);
+  if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
+  context_.disk.Post([this, &store, range, done, begin = RealClock().SteadyNow()] {
+    const absl::Status status = store.Load(range.handle, range.offset_bytes, range.length_bytes);
+    if (status.ok()) context_.OnServed(ForegroundMonitor::Kind::kRead, begin);
+    done(status);
+    context_.Leave(DataContext::Caller::kClient);
+  });
+  return true;
+}
+
+bool ChunkDataService::ReadAhead(ChunkStore& store, const ChunkRange& range,
+                                 const WriteDone& done) {
+  if (++context_.reads_ahead > context_.options.bulk_disk_slots / 2 ||
+      !context_.TryEnter(DataContext::Caller::kOther)) {
+    --context_.reads_ahead;
+    return false;
+  }
+  context_.disk.Post([this, &store, range, done] {
+    done(store.StartLoad(range.handle, range.offset_bytes, range.length_bytes).status());
+    --context_.reads_ahead;
+    context_.Leave(DataContext::Caller::kOther);
+  });
+  return true;
+}
+
+grpc::ServerWriteReactor<grpc::ByteBuffer>* ChunkDataService::ReadChunk(
+    grpc::CallbackServerContext* call, const grpc::ByteBuffer* request) {
+  v1::ReadChunkRequest parsed;
+  if (!ParseMessage(*request, &parsed)) {
+    return new RefusedRead(InvalidArgument("the request is not a ReadChunkRequest"));
+  }
+  if (const absl::Status entered = Enter(*call, /*is_stream=*/true, DataContext::CallerOf(parsed));
+      !entered.ok()) {
+    return new RefusedRead(entered);
+  }
+  return ReadStream::Start(context_, *call, parsed);
+}
+
+grpc::ServerUnaryReactor* ChunkDataService::CopyChunk(grpc::CallbackServerContext* call,
+                                                      const v1::CopyChunkRequest* request,
+                                                      v1::CopyChunkResponse* response) {
+  grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
+  const auto begin = [&]() -> absl::Status {
+    RETURN_IF_ERROR(CheckClusterId(*call, context_.options.cluster_id));
+    ASSIGN_OR_RETURN(CopyOrder order, OrderOf(*request));
+    ASSIGN_OR_RETURN(const ServedStore* const served,
+                     context_.directory.Find(request->server_id()));
+    if (served->copier == nullptr) {
+      return absl::UnimplementedError("this server does not support copying");
+    }
+    if (served->copier->running() >= kRunningCopiesMax) {
+      return MakeError(v1::REASON_COPY_FAILED, "too many concurrent copies; send the data instead");
+    }
+    RETURN_IF_ERROR(Enter(*call, /*is_stream=*/true, DataContext::Caller::kClient));
+    served->copier->Copy(std::move(order), [this, reactor, response](const CopyResult& result) {
+      response->set_crc32c(result.crc32c.value);
+      reactor->Finish(ToGrpc(result.status));
+      context_.Leave(DataContext::Caller::kClient);
+    });
+    return absl::OkStatus();
+  };
+  if (const absl::Status begun = begin(); !begun.ok()) {
+    reactor->Finish(ToGrpc(begun));
+  }
+  return reactor;
+}
+
+grpc::ServerUnaryReactor* ChunkDataService::StatChunk(grpc::CallbackServerContext* call,
+                                                      const v1::StatChunkRequest* request,
+                                                      v1::StatChunkResponse* response) {
+  grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
+  if (const absl::Status entered = Enter(*call, /*is_stream=*/false, DataContext::Caller::kOther);
+      !entered.ok()) {
+    reactor->Finish(ToGrpc(entered));
+    return reactor;
+  }
+  const absl::StatusOr<const ServedStore*> served =
+      context_.directory.FindOrOnly(request->server_id());
+  if (!served.ok()) {
+    reactor->Finish(ToGrpc(served.status()));
+    context_.Leave(DataContext::Caller::kOther);
+    return reactor;
+  }
+  const ChunkHandle handle(request->handle());
+  context_.disk.Post([this, reactor, response, handle, store = (*served)->store,
+                      verify = request->verify()] {
+    const absl::StatusOr<ReplicaFacts> facts =
+        verify ? store->Verify(handle) : store->LookFor(handle);
+    absl::Status status = facts.status();
+    if (status.ok() && facts->state == ReplicaState::kCorrupt) {
+      status = MakeError(v1::REASON_CHECKSUM_MISMATCH,
+                         absl::StrCat("chunk ", handle.ToString(), " is damaged on this server"));
+    }
+    if (status.ok()) {
+      response->set_length_bytes(facts->length_bytes);
+      response->set_crc32c(facts->crc32c.value);
+      response->set_verified(facts->state == ReplicaState::kVerified);
+    }
+    reactor->Finish(ToGrpc(status));
+    context_.Leave(DataContext::Caller::kOther);
+  });
+  return reactor;
+}
+
+grpc::ServerUnaryReactor* ChunkDataService::GetServerStatus(
+    grpc::CallbackServerContext* call, const v1::GetServerStatusRequest* request,
+    v1::GetServerStatusResponse* response) {
+  grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
+  if (const absl::Status entered = Enter(*call, /*is_stream=*/false, DataContext::Caller::kOther);
+      !entered.ok()) {
+    reactor->Finish(ToGrpc(entered));
+    return reactor;
+  }
+  const absl::StatusOr<const ServedStore*> served =
+      context_.directory.FindOrOnly(request->server_id());
+  if (!served.ok()) {
+    reactor->Finish(ToGrpc(served.status()));
+    context_.Leave(DataContext::Caller::kOther);
+    return reactor;
+  }
+  // The file system is asked for its space, and a disk that hangs must not take gRPC's few threads
+  // along, which carry the heartbeats, too.
+  context_.disk.Post([this, reactor, response, served = *served] {
+    const StoreUsage usage = served->store->Usage();
+    response->set_server_id(served->server_id);
+    response->set_boot_epoch(served->boot_epoch);
+    response->set_loading(!served->store->serving());
+    response->set_chunk_count(usage.chunk_count);
+    response->set_capacity_bytes(usage.capacity_bytes);
+    response->set_used_bytes(usage.used_bytes);
+    response->set_corrupt_count(usage.corrupt_count);
+    response->set_resident_bytes(ResidentBytes());
+    reactor->Finish(grpc::Status::OK);
+    context_.Leave(DataContext::Caller::kOther);
+  });
+  return reactor;
+}
+
+}  // namespace ballast::chunkserver

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "common/base/steady_time.h"
+#include "common/env/executor.h"
+#include "common/rpc/bulk/buffer_pool.h"
+#include "common/rpc/bulk/bulk_channel.h"
+#include "common/rpc/bulk/bulk_limits.h"
+#include "protos/chunkserver_data_service.pb.h"
+#include "services/chunkserver/control/copies/traffic_control.h"
+#include "services/chunkserver/rpc/request_memory.h"
+#include "services/chunkserver/store_directory.h"
+
+namespace ballast::chunkserver {
+
+struct DataServiceOptions {
+  std::string cluster_id;
+  // Reads and writes of clients together; more are refused with OVERLOADED, unless one of these has
+  // stalled. Requests of the bulk transport do not count: they wait for memory instead.
+  size_t streams_max = 256;
+  // A stream that has waited for its client for so long has stalled: it keeps its place only while
+  // nobody else needs it. A client that moves a message of 512 KiB in this time is safe.
+  absl::Duration stall_max = absl::Seconds(10);
+  // Everything else: copies of other chunk servers, and short calls. Apart, so that clients that do
+  // not take what they asked for hold up no repair.
+  size_t others_max = 128;
+  absl::Duration deadline_max = absl::Hours(1);  // streams must name a deadline within this
+  uint64_t read_message_bytes = KiB(512);        // where the reader names none
+  // Limits what is sent to others, and is told how clients are served; null: no limits.
+  TrafficControl* traffic = nullptr;
+  // Requests of the bulk transport that use the disk at once. They have threads of their own.
+  uint32_t bulk_disk_slots = 8;
+};
+
+// How a chunk server keeps its connections to others: idle ones, and the time to open one.
+inline constexpr size_t kIdleConnections = 32;
+inline constexpr absl::Duration kConnectTimeout = absl::Seconds(3);
+
+// A read or write of a client, or of the server before this one in a chain. Thread-safe.
+class ClientStream {
+ public:
+  // Since when nothing but the client has been waited for, to send or to take a message; none: it
+  // is not the client that is waited for.
+  virtual std::optional<SteadyTime> WaitsForClientSince() = 0;
+  // Ends the stream soon, and tells the client why. Does not block.
+  virtual void GiveUp(const absl::Status& why) = 0;
+
+ protected:
+  ~ClientStream() = default;
+};
+
+// What all streams of the data service share. Thread-safe; outlives them all, as does what it is
+// given.
+class DataContext {
+ public:
+  static constexpr size_t kBuffersKept = 16;  // read buffers
+
+  DataContext(const StoreDirectory& directory_in, ThreadPool& disk_in, BulkChannelPool& channels_in,
+              DataServiceOptions options_in)
+      : directory(directory_in),
+        disk(disk_in),
+        channels(channels_in),
+        options(std::move(options_in)),
+        read_buffers(BufferPool::Make(
+            kBulkPayloadBytesMax, std::min(kBuffersKept, ProcessBulkLimits().idle_buffers_max))) {}
+
+  const StoreDirectory& directory;
+  ThreadPool& disk;
+  BulkChannelPool& channels;  // to the next servers of chains
+  const DataServiceOptions options;
+  const std::shared_ptr<BufferPool> read_buffers;
+  const std::shared_ptr<BufferPool> frame_buffers =
+      BufferPool::Make(kSmallTransferBytesMax, 2 * ProcessBulkLimits().idle_buffers_max);
+  DiskMemory bulk_memory;
+  DiskSlots bulk_slots{options.bulk_disk_slots};
+  // Messages that are assembled at once. Each takes up to k streams elsewhere.
+  static constexpr int kAssembliesMax = 32;
+  AssemblyQueue assembly_queue{bulk_memory.packing, kAssembliesMax};
+  std::atomic<int> assemblies{0};  // ReadChunk calls that assemble a chunk
+  // Loads that nobody waits for yet. They get at most half of the disk's threads.
+  std::atomic<uint32_t> reads_ahead{0};
+
+  enum class Caller { kClient, kOther, kBulk };
+  static Caller CallerOf(const v1::ReadChunkRequest& request) {
+    return request.traffic() == v1::TRAFFIC_CLASS_UNSPECIFIED ? Caller::kClient : Caller::kOther;
+  }
+
+  // One more call. False: draining, or too many. Where there are too many of clients, the stream
+  // that has stalled for longest is ended, and the new call has its place.
+  bool TryEnter(Caller caller) ABSL_LOCKS_EXCLUDED(mu_);
+  // TryEnter, with the reason of a refusal. A stream must end within `timeout`, or it could hold its
+  // space for ever.
+  absl::Status Enter(Caller caller, absl::Duration timeout) ABSL_LOCKS_EXCLUDED(mu_);
+  // The disk has served a client that waited for it since `begin`.
+  void OnServed(ForegroundMonitor::Kind kind, SteadyTime begin) const;
+  // Belongs to every stream of a client that has entered: from now on it may be ended for another.
+  void Add(const std::shared_ptr<ClientStream>& stream) ABSL_LOCKS_EXCLUDED(mu_);
+  // The end of a call that has entered; `stream`: as it was added, if it was.
+  void Leave(Caller caller, ClientStream* stream = nullptr) ABSL_LOCKS_EXCLUDED(mu_);
+  size_t Most(Caller caller) const {
+    return caller == Caller::kClient ? options.streams_max : options.others_max;
+  }
+  // No new calls from now on.
+  void Drain() ABSL_LOCKS_EXCLUDED(mu_) {
+    absl::MutexLock lock(&mu_);
+    draining_ = true;
+  }
+  bool draining() ABSL_LOCKS_EXCLUDED(mu_) {
+    absl::MutexLock lock(&mu_);
+    return draining_;
+  }
+  // Whether a read or write of a client is in flight.
+  bool HasTransfers() ABSL_LOCKS_EXCLUDED(mu_) {
+    absl::MutexLock lock(&mu_);
+    return streams_ + bulk_ > 0;
+  }
+  // Blocks until the last call is gone with all its disk work.
+  void WaitIdle() ABSL_LOCKS_EXCLUDED(mu_) {
+    const auto idle = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+      return streams_ == 0 && given_up_ == 0 && others_ == 0 && bulk_ == 0;
+    };
+    mu_.LockWhen(absl::Condition(&idle));
+    mu_.Unlock();
+  }
+
+ private:
+  // The stream that has stalled for longest, or null.
+  std::shared_ptr<ClientStream> FindStalled() ABSL_LOCKS_EXCLUDED(mu_);
+
+  absl::Mutex mu_;
+  bool draining_ ABSL_GUARDED_BY(mu_) = false;
+  size_t streams_ ABSL_GUARDED_BY(mu_) = 0;   // with a place
+  size_t given_up_ ABSL_GUARDED_BY(mu_) = 0;  // without one, and not gone yet
+  size_t bulk_ ABSL_GUARDED_BY(mu_) = 0;
+  size_t others_ ABSL_GUARDED_BY(mu_) = 0;
+  // Those of streams_ that were added.
+  std::map<ClientStream*, std::weak_ptr<ClientStream>> added_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::chunkserver

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/objects/object_reads.h"
+
+#include <algorithm>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "common/base/status_macros.h"
+#include "common/types/chunks/lost_content.h"
+#include "common/types/cluster/shard_config.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "services/master/leader/objects/chunk_locations.h"
+#include "services/master/metadata/commands.h"
+#include "services/master/metadata/database/stored_listing.h"
+#include "services/master/metadata/events/replication_calls.h"
+#include "services/master/metadata/history/as_of_reads.h"
+#include "services/master/metadata/objects/encryption_rules.h"
+#include "services/master/metadata/objects/version_reads.h"
+#include "services/master/metadata/requests.h"
+
+namespace ballast::master {
+namespace {
+
+template <typename Request, typename Response>
+void AddChunks(const MasterMachine& machine, const std::vector<MasterMachine::ChunkView>& chunks,
+               const PlacementView& view, const Request& request, Response& response) {
+  size_t coded_bytes = 0;
+  for (const MasterMachine::ChunkView& chunk : chunks) {
+    if (coded_bytes > kReplyBytesTarget / 2) return;
+    v1::ChunkInfo& info = *response.add_chunks();
+    FillInfo(chunk, info);
+    LocateChunk(machine.FindShard(chunk.handle.shard())->chunks(), chunk.handle, view,
+                {request.with_stripes(), request.with_content()}, info);
+    if (info.has_stripe() || !info.assemblers().empty()) coded_bytes += info.ByteSizeLong();
+  }
+}
+
+// A page of a listing ends when it takes this much memory, at the master and again at its caller.
+constexpr size_t kListedBytesTarget = MiB(1);
+
+// A short entry of metadata takes many times its encoded size.
+template <typename Info>
+size_t ListedBytesOf(const Info& info) {
+  constexpr size_t kMetadataEntryBytes = 144;
+  return info.ByteSizeLong() + kMetadataEntryBytes * static_cast<size_t>(info.metadata_size());
+}
+
+size_t PageLimit(uint32_t limit) { return limit == 0 ? kListPageMax : limit; }
+
+void FillInfo(const Draft& upload, v1::UploadInfo& info) {
+  info.set_key(upload.key);
+  info.set_upload_id(upload.id.value());
+  info.set_begun_unix_ms(upload.modified_unix_ms);
+  info.set_wanted_replicas(upload.wanted_replicas);
+  ToProtos(upload.metadata, *info.mutable_metadata());
+}
+
+// `list(after, limit)` returns a ListPage.
+template <typename Request, typename Response, typename List>
+void FillPage(const Request& request, Response& response, absl::string_view hidden,
+              const List& list) {
+  const size_t limit = PageLimit(request.limit());
+  ListPage page = list(request.start_after(), limit);
+  const auto first_hidden = hidden.empty()
+                                ? page.entries.end()
+                                : std::find_if(page.entries.begin(), page.entries.end(),
+                                               [hidden](const ListEntry& entry) {
+                                                 return absl::StartsWith(entry.key, hidden);
+                                               });
+  ListPage rest;
+  if (first_hidden != page.entries.end()) {
+    // The page is filled from behind them: callers continue after its last entry.
+    page.entries.erase(first_hidden, page.entries.end());
+    const std::string behind = std::string(hidden) + '\xff';  // no key contains this byte
+    rest = list(behind, limit - page.entries.size());
+    page.entries.insert(page.entries.end(), rest.entries.begin(), rest.entries.end());
+    page.more = rest.more;
+  }
+  response.set_more(page.more);
+  size_t bytes = 0;
+  for (const ListEntry& entry : page.entries) {
+    if (bytes > kListedBytesTarget) {
+      response.set_more(true);
+      return;
+    }
+    v1::ObjectInfo& info = *response.add_objects();
+    if (entry.object != nullptr) {
+      master::FillInfo(*entry.object, info);
+    } else {
+      info.set_key(std::string(entry.key));
+      info.set_is_folder(true);
+    }
+    bytes += ListedBytesOf(info);
+  }
+}
+
+template <typename Request, typename Response>
+absl::AnyInvocable<absl::Status()> PlanPage(PageReader read, const Request& request,
+                                            Response& response, absl::string_view hidden) {
+  return [read = std::move(read), &request, &response, hidden]() mutable {
+    absl::Status status;
+    FillPage(request, response, hidden, [&](const std::string& after, size_t limit) {
+      absl::StatusOr<ListPage> page = read(after, limit);
+      status.Update(page.status());
+      return std::move(page).value_or(ListPage());
+    });
+    return status;
+  };
+}
+
+template <typename Request>
+absl::StatusOr<const ObjectRecord*> FindRequested(const MasterMachine& machine,
+                                                  const Request& request) {
+  const std::optional<uint64_t> version_id =
+      request.has_version_id() ? std::optional(request.version_id()) : std::nullopt;
+  return request.has_as_of() ? FindAsOf(machine, request.key(), version_id, request.as_of())
+                             : machine.FindVersion(request.key(), version_id);
+}
+
+void Describe(const MasterMachine& machine, const ObjectRecord& object, v1::ObjectInfo& info) {
+  master::FillInfo(object, info);
+  info.set_replication_state(
+      ReplicationStateOf(*machine.FindShard(machine.ShardOf(object.key())), object));
+}
+
+}  // namespace
+
+std::string ListedShards(const MasterMachine& machine) {
+  ShardSet listed(machine.shard_count());
+  uint32_t count = 0;
+  machine.ForEachShard([&](const Shard& shard) {
+    if (shard.serving()) {
+      listed.Add(shard.id());
+      ++count;
+    }
+  });
+  return count == machine.shard_count() ? std::string() : listed.bytes();
+}
+
+absl::AnyInvocable<absl::Status()> PlanListAsOf(const MasterMachine& machine,
+                                                const v1::ListObjectsRequest& request,
+                                                v1::ListObjectsResponse& response) {
+  response.set_shards(ListedShards(machine));
+  return PlanPage(PlanPagesAsOf(machine, request), request, response, "");
+}
+
+absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest& request,
+                      v1::StatObjectResponse& response) {
+  ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
+  Describe(machine, *object, *response.mutable_object());
+  return absl::OkStatus();
+}
+
+absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
+                        const v1::GetObjectRequest& request, v1::GetObjectResponse& response) {
+  ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
+  if (object->value_lost()) return LostContentError();
+  if (!request.with_content()) RETURN_IF_ERROR(CheckIsPlaintext(*object));
+  Describe(machine, *object, *response.mutable_object());
+  response.set_inline_data(std::string(object->inline_data()));
+  if (object->is_inline()) return absl::OkStatus();
+  const MasterMachine::ChunkPlace first{.offset_bytes = request.offset_bytes(),
+                                        .length_bytes = request.length_bytes()};
+  ASSIGN_OR_RETURN(const auto chunks,
+                   machine.FindChunks(request.key(), object->generation(), first, kChunkPageMax));
+  AddChunks(machine, chunks, view, request, response);
+  return absl::OkStatus();
+}
+
+absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
+                        const v1::GetChunksRequest& request, v1::GetChunksResponse& response) {
+  if (!request.with_content()) {
+    ASSIGN_OR_RETURN(const Shard* shard, machine.Serving(machine.ShardOf(request.key())));
+    const Generation generation(request.generation());
+    const ObjectRecord* object = shard->objects().Find(request.key());
+    if (object == nullptr || object->generation() != generation) {
+      object = shard->versions().Find(request.key(), generation);
+    }
+    if (object != nullptr) RETURN_IF_ERROR(CheckIsPlaintext(*object));
+  }
+  MasterMachine::ChunkPlace first{.position = request.first_position(),
+                                  .length_bytes = request.length_bytes()};
+  if (request.has_offset_bytes()) first.offset_bytes = request.offset_bytes();
+  ASSIGN_OR_RETURN(
+      const auto chunks,
+      machine.FindChunks(request.key(), Generation(request.generation()), first, request.count()));
+  AddChunks(machine, chunks, view, request, response);
+  return absl::OkStatus();
+}
+
+void ReadList(const MasterMachine& machine, const v1::ListObjectsRequest& request,
+              v1::ListObjectsResponse& response, absl::string_view hidden) {
+  response.set_shards(ListedShards(machine));
+  FillPage(request, response, hidden, [&](const std::string& after, size_t limit) {
+    return machine.List({request.prefix(), after, request.delimiter(), limit});
+  });
+}
+
+absl::AnyInvocable<absl::Status()> PlanList(const MasterMachine& machine,
+                                            const v1::ListObjectsRequest& request,
+                                            v1::ListObjectsResponse& response,
+                                            absl::string_view hidden) {
+  const std::vector<const ObjectTable*> tables = machine.ServedObjects();
+  if (tables.empty() || tables.front()->database() == nullptr) return nullptr;
+  response.set_shards(ListedShards(machine));
+  PageReader read = [listing = std::make_unique<StoredListing>(tables, request.prefix()), &request](
+                        const std::string& after, size_t limit) {
+    return listing->List({request.prefix(), after, request.delimiter(), limit});
+  };
+  return PlanPage(std::move(read), request, response, hidden);
+}
+
+absl::AnyInvocable<absl::Status()> PlanList(const MasterMachine& machine,
+                                            const v1::ListVersionsRequest& request,
+                                            v1::ListVersionsResponse& response,
+                                            absl::string_view hidden) {
+  PageReader read = PlanVersionPages(machine, request);
+  if (!read) return nullptr;
+  response.set_shards(ListedShards(machine));
+  return PlanPage(std::move(read), request, response, hidden);
+}
+
+void ReadVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
+                  v1::ListVersionsResponse& response, absl::string_view hidden) {
+  response.set_shards(ListedShards(machine));
+  FillPage(request, response, hidden, [&](const std::string& after, size_t limit) {
+    v1::ListVersionsRequest rest = request;
+    rest.set_start_after(after);
+    return ListVersions(machine, rest, limit);
+  });
+}
+
+void ReadUsage(const MasterMachine& machine, const v1::GetUsageRequest& request,
+               v1::GetUsageResponse& response) {
+  for (const std::string& bucket : request.buckets())
+    *response.add_usage() = UsageOf(machine, bucket);
+  if (request.with_totals()) *response.mutable_totals() = TotalUsage(machine);
+  response.set_shards(ListedShards(machine));
+}
+
+absl::Status ReadParts(const MasterMachine& machine, const v1::ListPartsRequest& request,
+                       v1::ListPartsResponse& response) {
+  ASSIGN_OR_RETURN(const Shard* shard, machine.Serving(machine.ShardOf(request.key())));
+  const Draft* const upload = shard->drafts().Find(DraftId(request.upload_id()));
+  if (upload == nullptr || !upload->is_upload() || upload->key != request.key()) {
+    return MakeError(v1::REASON_DRAFT_ENDED, "no such upload, or it has ended");
+  }
+  FillInfo(*upload, *response.mutable_upload());
+  const size_t limit = PageLimit(request.limit());
+  shard->drafts().ForEachPart(upload->id, request.after_number() + 1, [&](const Draft& part) {
+    if (!part.finished()) return true;
+    if (static_cast<size_t>(response.parts_size()) == limit) {
+      response.set_more(true);
+      return false;
+    }
+    v1::PartInfo& info = *response.add_parts();
+    info.set_part_id(part.id.value());
+    info.set_part_number(part.part_number);
+    info.set_size_bytes(part.prefix_bytes());
+    info.set_crc32c(part.prefix_crc32c().value);
+    info.set_modified_unix_ms(part.modified_unix_ms);
+    ToProtos(part.metadata, *info.mutable_metadata());
+    return true;
+  });
+  return absl::OkStatus();
+}
+
+void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& request,
+                 v1::ListUploadsResponse& response) {
+  const size_t limit = PageLimit(request.limit());
+  response.set_shards(ListedShards(machine));
+  std::vector<const Draft*> found;
+  machine.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving()) return;
+    size_t here = 0;
+    const bool is_behind = request.after_key() >= request.prefix();
+    shard.drafts().ForEachUpload(is_behind ? request.after_key() : request.prefix(),
+                                 DraftId(is_behind ? request.after_upload_id() : 0),
+                                 [&](const Draft& upload) {
+                                   if (!absl::StartsWith(upload.key, request.prefix()))
+                                     return false;
+                                   found.push_back(&upload);
+                                   return ++here <= limit;  // one more tells that there are more
+                                 });
+  });
+  std::sort(found.begin(), found.end(), [](const Draft* a, const Draft* b) {
+    return std::tie(a->key, a->id) < std::tie(b->key, b->id);
+  });
+  size_t bytes = 0;
+  for (const Draft* upload : found) {
+    if (static_cast<size_t>(response.uploads_size()) == limit || bytes > kListedBytesTarget) {
+      response.set_more(true);
+      return;
+    }
+    FillInfo(*upload, *response.add_uploads());
+    bytes += ListedBytesOf(*response.uploads().rbegin());
+  }
+}
+
+}  // namespace ballast::master

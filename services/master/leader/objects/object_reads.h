@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "protos/master_service.pb.h"
+#include "services/master/leader/objects/placement_view.h"
+#include "services/master/metadata/master_machine.h"
+
+// Answers to reads, from the machine's state as it is: the caller has made sure that it is recent
+// enough (ReplicatedLog::ReadBarrier). Statuses as master_service.proto says for each call.
+
+namespace ballast::master {
+
+absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest& request,
+                      v1::StatObjectResponse& response);
+
+absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
+                        const v1::GetObjectRequest& request, v1::GetObjectResponse& response);
+
+absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
+                        const v1::GetChunksRequest& request, v1::GetChunksResponse& response);
+
+absl::Status ReadParts(const MasterMachine& machine, const v1::ListPartsRequest& request,
+                       v1::ListPartsResponse& response);
+
+// The pages of these two end early where more would not fit a message.
+void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& request,
+                 v1::ListUploadsResponse& response);
+// Entries that begin with `hidden`, if it is not empty, are left out.
+void ReadList(const MasterMachine& machine, const v1::ListObjectsRequest& request,
+              v1::ListObjectsResponse& response, absl::string_view hidden = {});
+// Work that has the result of ReadList as of now, and may run on any thread. Null if the objects are in
+// memory. The arguments but the first outlive it.
+absl::AnyInvocable<absl::Status()> PlanList(const MasterMachine& machine,
+                                            const v1::ListObjectsRequest& request,
+                                            v1::ListObjectsResponse& response,
+                                            absl::string_view hidden);
+// Likewise for ReadVersions.
+absl::AnyInvocable<absl::Status()> PlanList(const MasterMachine& machine,
+                                            const v1::ListVersionsRequest& request,
+                                            v1::ListVersionsResponse& response,
+                                            absl::string_view hidden);
+void ReadVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
+                  v1::ListVersionsResponse& response, absl::string_view hidden = {});
+
+void ReadUsage(const MasterMachine& machine, const v1::GetUsageRequest& request,
+               v1::GetUsageResponse& response);
+
+// The served shards, in the form of ListObjectsResponse.shards.
+std::string ListedShards(const MasterMachine& machine);
+
+// PlanList for a request with as_of. It is never null, and runs as PlanPagesAsOf's reader does.
+absl::AnyInvocable<absl::Status()> PlanListAsOf(const MasterMachine& machine,
+                                                const v1::ListObjectsRequest& request,
+                                                v1::ListObjectsResponse& response);
+
+}  // namespace ballast::master

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+// Where a leader places new chunks and stripes, and when it makes their writers wait for space.
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "services/master/fleet/copyset_placement.h"
+#include "services/master/leader/leader.h"
+#include "services/master/maintenance/reclaimable_space.h"
+#include "services/master/metadata/history/kept_windows.h"
+
+namespace ballast::master {
+namespace {
+
+// A write that one server will refuse takes no space. Promises for its retries would block the others.
+void PromiseIfAccepted(Fleet& fleet, const std::vector<ServerIndex>& servers, uint64_t bytes,
+                       SteadyTime now) {
+  for (const ServerIndex server : servers) {
+    if (fleet.AvailableBytes(server) < bytes) return;
+  }
+  for (const ServerIndex server : servers) fleet.Promise(server, bytes, now);
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementRequest& request) {
+  if (!fleet.directory().known()) {
+    return RegistryUnknown();
+  }
+  const ChunksToPlace wish{request.chunk_count, request.wanted_replicas, request.required_replicas,
+                           request.chunk_bytes};
+  safety.OnFailures(request.draft, request.failed_ids, Now());
+  const ChunkWrite write{request.draft, request.wanted_replicas, request.required_replicas,
+                         request.chunk_bytes};
+  ASSIGN_OR_RETURN(std::vector<PlacementCandidate> candidates,
+                   safety.Candidates(write, request.avoid_server_ids, Now(), rng_));
+  bundles.KeepWorkingSpace(candidates);
+  if (!headroom.Admit(candidates, request.wanted_replicas)) {
+    v1::ErrorDetail detail;
+    detail.set_reason(v1::REASON_NO_SPACE);
+    detail.set_retry_after_ms(100);  // so that the writer does not call ReclaimSpace
+    return MakeError(detail, "the space of deleted objects is being reclaimed");
+  }
+  space.OnPlacement(candidates, wish);
+  const uint64_t bytes = uint64_t{request.chunk_bytes} * request.chunk_count;
+  HideFullDisks(
+      absl::MakeSpan(candidates), request.wanted_replicas, [&](const PlacementCandidate& disk) {
+        // The margin is for what was written since the report.
+        return disk.free_bytes < bytes || fleet.AvailableBytes(disk.server) <
+                                              bytes + WorkingSpaceBytes(disk.capacity_bytes) / 2;
+      });
+  const absl::StatusOr<Chains> chains =
+      PlaceChunksIn(fleet.copysets(), candidates, fleet.Census(), wish, rng_);
+  if (!chains.ok()) {
+    if (ReasonOf(chains.status()) != v1::REASON_NO_SPACE) return chains.status();
+    space.OnRefusal(candidates, wish);
+    return MakeError(v1::REASON_NO_SPACE, absl::StrCat(chains.status().message(), RoomToCome()));
+  }
+  if (request.wanted_replicas > 1 && !chains->empty() &&
+      fleet.AwaitsAnotherZone(chains->front(), request.avoid_server_ids, Now())) {
+    return NotReadyError("waiting for heartbeats from the chunk servers of a second zone",
+                         kHeartbeatsRetry);
+  }
+  std::vector<Placement> placements;
+  for (const std::vector<ServerIndex>& chain : *chains) {
+    Placement& placement = placements.emplace_back();
+    if (!request.is_fallback) PromiseIfAccepted(fleet, chain, request.chunk_bytes, Now());
+    for (ServerIndex server : chain) {
+      placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
+    }
+  }
+  return placements;
+}
+
+std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
+                                            ErasureProfile profile) {
+  const StripeGeometry geometry{profile, request.chunk_bytes};
+  if (!profile.coded() || !geometry.valid()) return {};
+  std::vector<PlacementCandidate> candidates = fleet.Candidates(request.avoid_server_ids);
+  bundles.KeepWorkingSpace(candidates);
+  if (!headroom.Admit(candidates, profile.fragments())) return {};
+  const StripesToPlace wish{request.chunk_count, profile.fragments(),
+                            conversions.policy().FragmentsPerDomain(profile),
+                            geometry.piece_bytes()};
+  std::vector<Placement> placements;
+  for (const std::vector<ServerIndex>& stripe :
+       PlaceStripesIn(fleet.copysets(), candidates, wish, rng_)) {
+    Placement& placement = placements.emplace_back();
+    PromiseIfAccepted(fleet, stripe, wish.fragment_bytes, Now());
+    for (const ServerIndex server : stripe) {
+      placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
+    }
+  }
+  return placements;
+}
+
+std::string Leader::RoomToCome() const {
+  std::string text;
+  if (const uint64_t bytes = machine().SumDoomed().disk_bytes; bytes > 0)
+    absl::StrAppend(&text, "; ", FormatBytes(bytes), " of deleted objects are being reclaimed");
+  uint64_t kept = 0;
+  machine().ForEachShard([&](const Shard& shard) { kept += ObjectBytesThatStay(shard.deleted()); });
+  if (kept > 0) {
+    absl::StrAppend(&text, "; the undo windows of buckets hold ", FormatBytes(kept),
+                    ", which 'ballast free' erases");
+  }
+  return text;
+}
+
+}  // namespace ballast::master

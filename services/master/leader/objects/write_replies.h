@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/types/ids.h"
+#include "protos/internal/master_log.pb.h"
+#include "protos/master_service.pb.h"
+#include "services/master/leader/objects/placement_view.h"
+#include "services/master/metadata/master_machine.h"
+
+// What a large write is told when it begins or goes on: its handles, and where to write them.
+// Shared by the unary calls and the batch. On the executor.
+
+namespace ballast::master {
+
+template <typename Request>
+PlacementRequest ToPlacement(const Request& request, uint32_t wanted, uint32_t required) {
+  PlacementRequest placement;
+  placement.chunk_count = request.chunk_count();
+  placement.wanted_replicas = wanted;
+  placement.required_replicas = required;
+  placement.chunk_bytes = request.chunk_bytes();
+  placement.avoid_server_ids.assign(request.avoid_server_ids().begin(),
+                                    request.avoid_server_ids().end());
+  if constexpr (requires { request.remembered_server_ids(); }) {
+    placement.draft = DraftId(request.draft_id());
+    const std::set<absl::string_view> remembered(request.remembered_server_ids().begin(),
+                                                 request.remembered_server_ids().end());
+    for (const std::string& id : request.avoid_server_ids()) {
+      if (!remembered.contains(id)) placement.failed_ids.push_back(id);
+    }
+  }
+  return placement;
+}
+
+// Chains for the first chunks of a write that is about to begin as `command` says; empty ones if
+// the request wants no placement. A part gets the replicas of its upload in `command`. Its shard is
+// served. Fails like PlacementView::PlaceChunks.
+absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
+                                                        PlacementView& view,
+                                                        const v1::BeginWriteRequest& request,
+                                                        v1::master_log::Command& command);
+
+// Servers for the fragments of the first chunks of a request, which may be fewer than all.
+struct StripePlacements {
+  ErasureProfile profile;
+  std::vector<Placement> stripes;
+
+  uint32_t fragment_count() const {
+    return static_cast<uint32_t>(stripes.size()) * profile.fragments();
+  }
+};
+
+// The same, and stripes if the request and the policy allow them. `command` then asks for their handles.
+absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
+                                                        PlacementView& view,
+                                                        const v1::BeginWriteRequest& request,
+                                                        v1::master_log::Command& command,
+                                                        StripePlacements& stripes);
+
+// Stripes for further chunks of a draft.
+StripePlacements PlaceNextStripes(const MasterMachine& machine, PlacementView& view,
+                                  const v1::AllocateChunksRequest& request);
+
+// Gives a BeginWrite, BeginUpload or binding that follows default_replicas the replicas of its bucket instead, if
+// that has its own protection.
+void FollowBucket(const ProtectionPolicy& policy, v1::master_log::Command& command);
+
+// Pairs the handles of `fragments` with their servers. A retry may have fewer handles than servers.
+void AddStripes(ShardId shard, const v1::master_log::Run& fragments, StripePlacements stripes,
+                google::protobuf::RepeatedPtrField<v1::ChunkPlacement>& chunks);
+
+// Pairs the handles of shard `shard` with their chains.
+template <typename Response>
+void AddPlacements(ShardId shard, const v1::master_log::Run& allocated,
+                   std::vector<Placement> placements, Response& response) {
+  const uint64_t count = std::min<uint64_t>(allocated.count(), placements.size());
+  for (uint64_t i = 0; i < count; ++i) {
+    v1::ChunkPlacement& chunk = *response.add_chunks();
+    chunk.set_handle(ChunkHandle(shard, allocated.first_sequence() + i).value());
+    for (v1::ReplicaLocation& server : placements[i]) *chunk.add_servers() = std::move(server);
+  }
+}
+
+// Whether the writer of a new object or part should compress it: as its bucket says, or else the store.
+bool ShouldCompress(const MasterMachine& machine, const PlacementView& view, absl::string_view key);
+
+// The answer to a BeginWrite that was executed.
+void FillBegun(ShardId shard, const v1::master_log::Result& result, uint32_t expiry_ms,
+               std::vector<Placement> placements, v1::BeginWriteResponse& response);
+
+// The answer to a CommitObject that was executed.
+void FillCommitted(const v1::master_log::Result& result, v1::CommitObjectResponse& response);
+void FillStored(const v1::master_log::Result& result, v1::PutInlineResponse& response);
+void FillDeleted(const v1::master_log::Result& result, v1::DeleteObjectResponse& response);
+
+}  // namespace ballast::master

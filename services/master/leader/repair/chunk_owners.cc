@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/repair/chunk_owners.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "services/master/fleet/piece_set.h"
+#include "services/master/metadata/objects/version_commands.h"
+
+namespace ballast::master {
+namespace {
+
+// Of a whole search, so that its caller gets a response in time.
+constexpr uint64_t kVisitsMax = 200'000;
+
+}  // namespace
+
+ChunkOwnerSearch::ChunkOwnerSearch(const std::set<ChunkHandle>& handles) {
+  for (const ChunkHandle handle : handles) wanted_[handle.shard()].insert(handle.sequence());
+}
+
+void ChunkOwnerSearch::Visit(const Shard& shard, const ObjectRecord& object) {
+  std::set<uint64_t>& wanted = wanted_.begin()->second;
+  const auto claim = [&](uint64_t sequence) {
+    if (wanted.erase(sequence) == 0) return;
+    owners_[ChunkHandle(shard.id(), sequence)] = {std::string(object.key()), PublicIdOf(object)};
+  };
+  ForEachInRuns(object.chunks(), 0, object.chunk_count(), [&](uint64_t, uint64_t sequence) {
+    claim(sequence);
+    const auto record = shard.chunks().GetChunk(sequence);
+    if (!record.has_value()) return;
+    const PieceSet pieces = PiecesOf(shard.chunks(), sequence, *record);
+    for (uint32_t i = 0; i < pieces.layout.profile.fragments(); ++i) {
+      if (!pieces.bundle.has_value() || !pieces.bundle->IsLiveMember(i)) claim(pieces.piece(i));
+    }
+  });
+  visits_ += 1 + object.chunk_count();
+}
+
+bool ChunkOwnerSearch::Step(const MasterMachine& machine, uint64_t visits_max) {
+  const uint64_t until = std::min(visits_ + visits_max, kVisitsMax);
+  while (!wanted_.empty()) {
+    const ShardId id = wanted_.begin()->first;
+    const std::set<uint64_t>& wanted = wanted_.begin()->second;
+    const Shard* const shard = id.value() < machine.shard_count() ? machine.FindShard(id) : nullptr;
+    if (shard != nullptr && shard->owned() && !wanted.empty()) {
+      const ObjectTable& table = in_versions_ ? shard->versions().records() : shard->objects();
+      const auto visit = [&](const ObjectRecord& object) {
+        Visit(*shard, object);
+        after_ = std::string(object.position());
+        return !wanted.empty() && visits_ < until;
+      };
+      // A damaged database only leaves chunks without a name; `status` reports the damage.
+      if (!table.all_inline()) table.TryScan("", std::string(after_), visit).IgnoreError();
+      if (visits_ >= until) return visits_ < kVisitsMax;
+    }
+    after_.clear();
+    if (in_versions_) wanted_.erase(wanted_.begin());
+    in_versions_ = !in_versions_;
+  }
+  return false;
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,412 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/maintenance/erasure/bundle_planner.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/profile_choice.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr size_t kUnplannedPerShardMax = 256;
+constexpr size_t kHeldChunksMax = 65536;
+constexpr size_t kPooledChunksPerStep = 2048;
+constexpr absl::Duration kNeighborsWaitMax = absl::Seconds(10);
+
+// A chunk that has replaced a member fits that member's neighbors, once their bundle is drained.
+bool AwaitsNeighbors(const Shard& shard, absl::Duration since_added) {
+  return since_added < kNeighborsWaitMax &&
+         (shard.doomed().size() > 0 || shard.chunks().bundles().counts().dead_members > 0);
+}
+
+bool IsTightBundle(const ChunkTable& table, const Bundle& bundle, ErasureProfile wanted) {
+  absl::InlinedVector<uint32_t, kDataFragmentsMax> lengths;
+  for (const uint64_t member : bundle.members) lengths.push_back(table.Get(member)->length_bytes());
+  return bundle.profile == wanted && IsTight(lengths, wanted);
+}
+
+template <typename Chunk>
+std::vector<uint32_t> LengthsOfPooled(const std::vector<Chunk>& chunks) {
+  std::vector<uint32_t> lengths;
+  lengths.reserve(chunks.size());
+  for (const Chunk& chunk : chunks) lengths.push_back(chunk.length_bytes);
+  return lengths;
+}
+
+}  // namespace
+
+// What the members of a bundle have in common.
+struct BundlePlanner::Kind {
+  ErasureProfile profile;
+  uint32_t wanted_replicas = 0;
+  friend auto operator<=>(const Kind&, const Kind&) = default;
+};
+
+struct BundlePlanner::Sortable {
+  ChunkHandle handle;
+  uint32_t length_bytes = 0;
+  uint64_t first_parity = 0;  // 0: it is in no bundle
+};
+
+void BundlePlanner::Pool::CountUnplanned(const Candidate& candidate, uint32_t length_bytes) {
+  if (unplanned++ == 0 || candidate.since < oldest_unplanned) oldest_unplanned = candidate.since;
+  unplanned_bytes += length_bytes;
+}
+
+// --- events --------------------------------------------------------------------------------------
+
+void BundlePlanner::Add(const Shard& shard, uint64_t sequence, const Candidate& candidate,
+                        SteadyTime now) {
+  if (const auto held = held_.find(ChunkHandle(shard.id(), sequence)); held != held_.end()) {
+    held->second.profile = candidate.profile;
+  } else if (Insert(shard, sequence, candidate, now)) {
+    pools_[shard.id()].added_at = added_at_ = now;
+  }
+}
+
+bool BundlePlanner::Insert(const Shard& shard, uint64_t sequence, const Candidate& candidate,
+                           SteadyTime now) {
+  const ChunkTable& table = shard.chunks();
+  const auto record = table.Get(sequence);
+  const std::optional<Bundle> bundle = table.bundles().Of(sequence);
+  const ErasureProfile wanted = candidate.profile;
+  Pool& pool = pools_[shard.id()];
+  if (const auto known = pool.chunks.find(sequence); known != pool.chunks.end()) {
+    // A scan knows less than a commit.
+    if (known->second.profile == wanted && candidate.generation == Generation(0)) return false;
+    pool.chunks.erase(known);
+  }
+  if (!record.has_value() ||
+      (bundle.has_value() ? IsTightBundle(table, *bundle, wanted) : !wanted.coded())) {
+    return false;
+  }
+  if (bundle.has_value() &&
+      (bundle->profile.parity != wanted.parity || bundle->profile.data > wanted.data)) {
+    const uint32_t replicas = record->wanted_replicas();
+    const bool grows =
+        DiskBytesPerByte(wanted, replicas) > DiskBytesPerByte(bundle->profile, replicas);
+    drains.Add({grows ? DrainReason::kCostlierProfile : DrainReason::kProfile, 0, now,
+                ChunkHandle(shard.id(), bundle->first_parity)});
+    held_[ChunkHandle(shard.id(), sequence)] = candidate;
+    return false;
+  }
+  pool.chunks[sequence] = candidate;
+  pool.CountUnplanned(candidate, record->length_bytes());
+  if (pool.chunks.size() > 1 || pool.unplanned > 1) active_.insert(shard.id());
+  return !bundle.has_value();
+}
+
+void BundlePlanner::ExamineBundle(ShardId shard, const Bundle& bundle, SteadyTime now) {
+  if (!bundle.draining && bundle.dead_mask == 0) return;
+  drains.Add({bundle.draining ? DrainReason::kUnsafe : DrainReason::kDeadMembers,
+              static_cast<uint8_t>(bundle.profile.data - std::popcount(bundle.dead_mask)), now,
+              ChunkHandle(shard, bundle.first_parity)});
+}
+
+bool BundlePlanner::OnBundleEnded(const Shard& shard, const Bundle& bundle,
+                                  std::optional<ErasureProfile> profile, SteadyTime now) {
+  drains.Remove(ChunkHandle(shard.id(), bundle.first_parity));
+  bool complete = true;
+  for (const uint64_t member : bundle.members) {
+    const ChunkHandle handle(shard.id(), member);
+    Hold(handle);
+    const auto held = held_.extract(handle);
+    if (!shard.chunks().Get(member).has_value()) continue;
+    if (held.empty() && !profile.has_value()) {
+      complete = false;
+      continue;
+    }
+    // Also one that only undo keeps, or it would take more space than before.
+    Add(shard, member,
+        {held.empty() ? *profile : held.mapped().profile, Generation(0), SteadyTime()}, now);
+  }
+  return complete;
+}
+
+void BundlePlanner::ForgetBundle(ShardId shard, const Bundle& bundle) {
+  drains.Remove(ChunkHandle(shard, bundle.first_parity));
+  for (const uint64_t member : bundle.members) {
+    pools_[shard].chunks.erase(member);
+    held_.erase(ChunkHandle(shard, member));
+  }
+}
+
+void BundlePlanner::Forget(ShardId shard) {
+  pools_.erase(shard);
+  active_.erase(shard);
+  drains.RemoveShard(shard);
+  while (HoldsAny(shard)) held_.erase(held_.lower_bound(ChunkHandle(shard, 0)));
+  std::erase_if(ready_,
+                [&](const BundleGroup& group) { return group.members[0].shard() == shard; });
+}
+
+BundleGroup BundlePlanner::TakeGroup() {
+  BundleGroup group = std::move(ready_.front());
+  ready_.pop_front();
+  return group;
+}
+
+bool BundlePlanner::Release(const Shard& shard, uint64_t sequence, SteadyTime since,
+                            SteadyTime now) {
+  const auto held = held_.extract(ChunkHandle(shard.id(), sequence));
+  if (held.empty()) return false;
+  Insert(shard, sequence, {held.mapped().profile, held.mapped().generation, since}, now);
+  return true;
+}
+
+void BundlePlanner::Hold(ChunkHandle chunk) {
+  if (const auto pooled = pools_[chunk.shard()].chunks.extract(chunk.sequence())) {
+    held_[chunk] = pooled.mapped();
+  }
+}
+
+// --- planning ------------------------------------------------------------------------------------
+
+bool BundlePlanner::Plan(const MasterMachine& machine, const Timing& timing, SteadyTime now) {
+  size_t examined = 0;
+  for (size_t left = active_.size(); left > 0 && ready_.empty(); --left) {
+    if (examined >= kPooledChunksPerStep) return true;
+    const auto next = active_.lower_bound(next_);
+    const ShardId shard = next == active_.end() ? *active_.begin() : *next;
+    next_ = shard.Next();
+    const Pool& pool = pools_[shard];
+    const bool quiet = now - added_at_ >= timing.quiet || now - pool.added_at >= timing.shard_quiet;
+    const bool forms_loose =
+        timing.exhausted || (quiet && !HoldsAny(shard) &&
+                             !AwaitsNeighbors(*machine.FindShard(shard), now - pool.added_at));
+    if ((pool.unplanned > 0 && now - pool.oldest_unplanned >= timing.age) ||
+        (pool.has_loose_groups && forms_loose)) {
+      examined += pool.chunks.size();
+      PlanPool(*machine.FindShard(shard), timing, forms_loose, now);
+    }
+    if (pool.unplanned == 0 && !pool.has_loose_groups) active_.erase(shard);
+  }
+  return false;
+}
+
+std::map<BundlePlanner::Kind, std::vector<BundlePlanner::Sortable>> BundlePlanner::Sort(
+    const Shard& shard, SteadyTime ripe) {
+  Pool& pool = pools_[shard.id()];
+  pool.unplanned = pool.unplanned_bytes = 0;
+  std::map<Kind, std::vector<Sortable>> kinds;
+  for (auto it = pool.chunks.begin(); it != pool.chunks.end();) {
+    const auto [sequence, candidate] = *it++;
+    const ChunkHandle handle(shard.id(), sequence);
+    const auto record = shard.chunks().Get(sequence);
+    const std::optional<Bundle> bundle = shard.chunks().bundles().Of(sequence);
+    const uint64_t first_parity = bundle.has_value() ? bundle->first_parity : 0;
+    if (!record.has_value() ||
+        (bundle.has_value() ? IsTightBundle(shard.chunks(), *bundle, candidate.profile)
+                            : shard.doomed().Find(candidate.generation) != nullptr)) {
+      pool.chunks.erase(sequence);
+    } else if (drains.Contains(ChunkHandle(shard.id(), first_parity))) {
+      Hold(handle);
+    } else if (candidate.since > ripe) {
+      pool.CountUnplanned(candidate, record->length_bytes());
+    } else {
+      kinds[{candidate.profile, record->wanted_replicas()}].push_back(
+          {handle, record->length_bytes(), first_parity});
+    }
+  }
+  // Equal lengths stay in the order of writing, which tends to be that of deletion.
+  for (auto& [kind, chunks] : kinds) {
+    absl::c_stable_sort(chunks, [](const Sortable& a, const Sortable& b) {
+      return a.length_bytes > b.length_bytes;
+    });
+  }
+  return kinds;
+}
+
+void BundlePlanner::PlanPool(const Shard& shard, const Timing& timing, bool forms_loose,
+                             SteadyTime now) {
+  Pool& pool = pools_[shard.id()];
+  pool.has_loose_groups = false;
+  const auto is_held = [this](const Sortable& chunk) { return held_.contains(chunk.handle); };
+  for (auto& entry : Sort(shard, now - timing.age)) {
+    const Kind& kind = entry.first;
+    std::vector<Sortable>& all = entry.second;
+    std::vector<Sortable> unbundled = all;
+    std::erase_if(unbundled, [](const Sortable& chunk) { return chunk.first_parity != 0; });
+    const auto form = [&](const std::vector<LengthGroup>& groups) {
+      for (const LengthGroup& range : groups) {
+        BundleGroup group{
+            {}, {static_cast<uint32_t>(range.count), kind.profile.parity}, kind.wanted_replicas};
+        for (size_t i = 0; i < range.count; ++i)
+          Hold(group.members.emplace_back(unbundled[range.first + i].handle));
+        ready_.push_back(std::move(group));
+      }
+      std::erase_if(unbundled, is_held);
+      std::erase_if(all, is_held);
+    };
+    form(PlanTightGroups(LengthsOfPooled(unbundled), kind.profile));
+
+    // Each refill leads to a tight bundle, so this ends.
+    bool refills = false;
+    for (const LengthGroup& range : PlanTightGroups(LengthsOfPooled(all), kind.profile)) {
+      for (const Sortable& chunk : absl::MakeSpan(all).subspan(range.first, range.count)) {
+        if (chunk.first_parity == 0 || timing.exhausted) continue;
+        if (AwaitsNeighbors(shard, now - pool.added_at)) {
+          pool.has_loose_groups = true;  // so that it is planned again
+          continue;
+        }
+        drains.Add({DrainReason::kRefill, 0, now, ChunkHandle(shard.id(), chunk.first_parity)});
+        Hold(chunk.handle);
+        refills = true;
+      }
+    }
+    const std::vector<LengthGroup> loose =
+        PlanLooseGroups(LengthsOfPooled(unbundled), kind.profile, kind.wanted_replicas);
+    if (forms_loose && !refills) {
+      form(loose);
+    } else {
+      pool.has_loose_groups |= !loose.empty();
+    }
+  }
+}
+
+// --- queries -------------------------------------------------------------------------------------
+
+bool BundlePlanner::HoldsAny(ShardId shard) const {
+  const auto first = held_.lower_bound(ChunkHandle(shard, 0));
+  return first != held_.end() && first->first.shard() == shard;
+}
+
+bool BundlePlanner::IsFull(ShardId shard) const {
+  const auto pool = pools_.find(shard);
+  return held_.size() >= kHeldChunksMax ||
+         (pool != pools_.end() && pool->second.unplanned >= kUnplannedPerShardMax);
+}
+
+bool BundlePlanner::HasWork(ShardId shard) const {
+  return active_.contains(shard) || HoldsAny(shard) || drains.ContainsShard(shard);
+}
+
+bool BundlePlanner::HasUnplanned(ShardId shard, SteadyTime added_until) const {
+  return active_.contains(shard) && pools_.at(shard).unplanned > 0 &&
+         pools_.at(shard).oldest_unplanned <= added_until;
+}
+
+uint64_t BundlePlanner::UnplannedBytes(SteadyTime now) const {
+  uint64_t bytes = 0;
+  for (const ShardId shard : active_) {
+    if (HasUnplanned(shard, now)) bytes += pools_.at(shard).unplanned_bytes;
+  }
+  return bytes;
+}
+
+namespace {
+
+constexpr size_t kRoutineInARowMax = 3;
+
+size_t CountUnusual(DrainReason reason) {
+  return reason == DrainReason::kRefill || reason == DrainReason::kDeadMembers ? 0 : 1;
+}
+
+}  // namespace
+
+void BundleDrainQueue::Add(const Drain& drain) {
+  const auto [entry, is_new] = all_.try_emplace(drain.bundle, drain);
+  Drain& queued = entry->second;
+  const bool more_urgent =
+      std::tie(drain.reason, drain.live_members) < std::tie(queued.reason, queued.live_members);
+  if (is_new || (more_urgent && waiting_.erase(queued) > 0)) {
+    if (!is_new) unusual_ -= CountUnusual(queued.reason);
+    unusual_ += CountUnusual(drain.reason);
+    queued = drain;
+    waiting_.insert(drain);
+  }
+}
+
+void BundleDrainQueue::Remove(ChunkHandle bundle) {
+  const auto entry = all_.find(bundle);
+  if (entry == all_.end()) return;
+  unusual_ -= CountUnusual(entry->second.reason);
+  waiting_.erase(entry->second);
+  all_.erase(entry);
+}
+
+void BundleDrainQueue::RemoveShard(ShardId shard) {
+  while (ContainsShard(shard)) Remove(all_.lower_bound(ChunkHandle(shard, 0))->first);
+}
+
+bool BundleDrainQueue::ContainsShard(ShardId shard) const {
+  const auto first = all_.lower_bound(ChunkHandle(shard, 0));
+  return first != all_.end() && first->first.shard() == shard;
+}
+
+std::optional<BundleDrainQueue::Drain> BundleDrainQueue::Take(
+    absl::FunctionRef<bool(const Drain&)> is_due) {
+  std::optional<Drain> drain = FirstDue(DrainReason::kUnsafe, is_due);
+  if (!drain.has_value()) return std::nullopt;
+  if (CountUnusual(drain->reason) == 0 && routine_in_a_row_ >= kRoutineInARowMax) {
+    drain = FirstDue(DrainReason::kCostlierProfile, is_due).value_or(*drain);
+  }
+  routine_in_a_row_ = CountUnusual(drain->reason) == 0 ? routine_in_a_row_ + 1 : 0;
+  waiting_.erase(*drain);
+  return drain;
+}
+
+std::optional<BundleDrainQueue::Drain> BundleDrainQueue::FirstDue(
+    DrainReason from, absl::FunctionRef<bool(const Drain&)> is_due) const {
+  for (auto it = waiting_.lower_bound(Drain{from, 0, SteadyTime(), ChunkHandle()});
+       it != waiting_.end();) {
+    const Drain drain = *it;
+    if (is_due(drain)) return drain;
+    it = waiting_.lower_bound(Drain{drain.reason, static_cast<uint8_t>(drain.live_members + 1),
+                                    SteadyTime(), ChunkHandle()});
+  }
+  return std::nullopt;
+}
+
+namespace {
+
+constexpr uint64_t kTightPaddingOneIn = 8;
+constexpr uint64_t kTightPaddingBytes = 256;  // for each member
+
+}  // namespace
+
+bool IsTight(absl::Span<const uint32_t> lengths, ErasureProfile profile) {
+  if (lengths.size() != profile.data) return false;
+  const uint64_t sum = absl::c_accumulate(lengths, uint64_t{0});
+  const uint64_t padding = *absl::c_max_element(lengths) * lengths.size() - sum;
+  return padding <= sum / kTightPaddingOneIn + kTightPaddingBytes * lengths.size();
+}
+
+std::vector<LengthGroup> PlanTightGroups(absl::Span<const uint32_t> lengths,
+                                         ErasureProfile profile) {
+  std::vector<LengthGroup> groups;
+  for (size_t first = 0; first < lengths.size();) {
+    const bool tight = IsTight(lengths.subspan(first, profile.data), profile);
+    if (tight) groups.push_back({first, profile.data});
+    first += tight ? profile.data : 1;
+  }
+  return groups;
+}
+
+std::vector<LengthGroup> PlanLooseGroups(absl::Span<const uint32_t> lengths, ErasureProfile profile,
+                                         uint32_t replicas) {
+  // Of the chunks from each position on: the least redundancy in bytes, and the size of its first group.
+  std::vector<uint64_t> cost(lengths.size() + 1);
+  std::vector<size_t> taken(lengths.size(), 1);
+  for (size_t first = lengths.size(); first-- > 0;) {
+    cost[first] = uint64_t{lengths[first]} * (replicas - 1) + cost[first + 1];
+    for (uint32_t count = 2; count <= profile.data && first + count <= lengths.size(); ++count) {
+      const uint64_t bundled =
+          uint64_t{BundleParityBytes(count, lengths[first])} * profile.parity + cost[first + count];
+      if (!ErasureProfile{count, profile.parity}.valid() || bundled >= cost[first]) continue;
+      cost[first] = bundled;
+      taken[first] = count;
+    }
+  }
+  std::vector<LengthGroup> groups;
+  for (size_t first = 0; first < lengths.size(); first += taken[first]) {
+    if (taken[first] > 1) groups.push_back({first, taken[first]});
+  }
+  return groups;
+}
+
+}  // namespace ballast::master

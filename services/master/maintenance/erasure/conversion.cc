@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/maintenance/erasure/conversion.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/status_macros.h"
+#include "common/types/chunks/stripe.h"
+#include "common/types/error.h"
+#include "common/types/objects/buckets.h"
+#include "services/master/metadata/chunks/stripe_table.h"
+
+namespace ballast::master {
+namespace {
+
+// Longer than a chunk server works on one command.
+constexpr absl::Duration kConversionTimeout = absl::Hours(1);
+constexpr absl::Duration kFragmentReportTimeout = absl::Minutes(1);
+
+absl::Status ConversionFailed(absl::string_view why) {
+  return MakeError(v1::REASON_COPY_FAILED, why);
+}
+
+}  // namespace
+
+Conversion::Conversion(ConversionTask task, uint64_t first_fragment, SteadyTime now)
+    : task_(std::move(task)), first_fragment_(first_fragment), deadline_(now + kConversionTimeout) {
+  for (const ServerIndex server : task_.servers) {
+    const auto index = static_cast<uint32_t>(task_.profile.coded() ? pieces_.size() : 0);
+    Piece& piece = pieces_.emplace_back();
+    piece.derive.order = {Order::Kind::kDerive, server, HandleOf(index), index};
+    piece.verify.order = {Order::Kind::kVerify, server, HandleOf(index), index};
+    piece.label.order = {Order::Kind::kLabel, server, HandleOf(index), index};
+  }
+  decode_.order = {Order::Kind::kDecode, task_.servers.back(), HandleOf(task_.profile.fragments()),
+                   0};
+  decode_.done = !task_.profile.coded();
+}
+
+bool Conversion::OnResult(ServerIndex server, uint64_t command_id, const absl::Status& status) {
+  const auto take = [&](Action& action) {
+    if (command_id == 0 || action.command_id != command_id || action.order.server != server) {
+      return false;
+    }
+    action.done = status.ok();
+    if (!action.done) failure_.Update(status);
+    return true;
+  };
+  return take(decode_) || std::any_of(pieces_.begin(), pieces_.end(), [&](Piece& piece) {
+           return take(piece.derive) || take(piece.verify) || take(piece.label);
+         });
+}
+
+void Conversion::OnSessionEnded(ServerIndex server) {
+  if (std::count(task_.servers.begin(), task_.servers.end(), server) > 0) {
+    failure_.Update(ConversionFailed("a server of the new stripe has disconnected"));
+  }
+}
+
+bool Conversion::Advance(Action& action, const World& world) {
+  if (!action.done && action.command_id == 0) action.command_id = world.send(action.order);
+  return action.done;
+}
+
+absl::StatusOr<bool> Conversion::AdvancePiece(Piece& piece, const World& world) const {
+  const Order& order = piece.derive.order;
+  if (!world.takes_replicas(order.server)) {
+    return ConversionFailed("a server of the new stripe no longer accepts data");
+  }
+  if (!Advance(piece.derive, world) || !Advance(piece.verify, world)) return false;
+  const std::optional<ReplicaFacts> facts = world.reported(order.server, order.handle);
+  if (!facts.has_value() && !piece.crc32c.has_value()) return false;
+  if (!facts.has_value() || facts->corrupt ||
+      facts->crc32c != piece.crc32c.value_or(facts->crc32c) ||
+      facts->length_bytes != task_.geometry().FragmentBytes(order.index)) {
+    return ConversionFailed("a new fragment is damaged or gone");
+  }
+  piece.crc32c = facts->crc32c;
+  return true;
+}
+
+absl::StatusOr<bool> Conversion::Step(const World& world) {
+  RETURN_IF_ERROR(failure_);
+  if (world.now > deadline_) return ConversionFailed("timed out");
+  bool stored = true;
+  for (Piece& piece : pieces_) {
+    ASSIGN_OR_RETURN(const bool done, AdvancePiece(piece, world));
+    stored &= done;
+  }
+  if (!stored) {
+    if (std::all_of(pieces_.begin(), pieces_.end(), [](const Piece& p) { return p.verify.done; })) {
+      deadline_ = std::min(deadline_, world.now + kFragmentReportTimeout);
+    }
+    return false;
+  }
+  if (decode_.command_id == 0) deadline_ = world.now + kConversionTimeout;
+  if (CombineFragments(task_.geometry(), Checksums()) != task_.facts.crc32c.value) {
+    return ConversionFailed("the new data fragments do not have the chunk's checksum");
+  }
+  if (!Advance(decode_, world)) return false;
+  bool labelled = true;
+  for (Piece& piece : pieces_) labelled &= Advance(piece.label, world);
+  return labelled;
+}
+
+std::vector<uint32_t> Conversion::Checksums() const {
+  std::vector<uint32_t> checksums(task_.profile.fragments());
+  for (const Piece& piece : pieces_) checksums[piece.derive.order.index] = *piece.crc32c;
+  return checksums;
+}
+
+v1::master_log::Command Conversion::Command() const {
+  v1::master_log::Command command;
+  command.set_shard(task_.chunk.shard().value());
+  v1::master_log::Command::ConvertChunk& op = *command.mutable_convert_chunk();
+  op.set_handle(task_.chunk.value());
+  op.set_if_first_fragment(task_.old_first_fragment);
+  op.set_if_wanted_replicas(task_.facts.wanted_replicas);
+  v1::master_log::SealedStripe& stripe = *op.mutable_stripe();
+  *stripe.mutable_layout() = ToLogged({first_fragment_, task_.profile});
+  for (const uint32_t crc32c : Checksums()) stripe.add_crc32c(crc32c);
+  for (const ServerIndex server : task_.servers) stripe.add_server_indexes(server.value());
+  return command;
+}
+
+namespace {
+
+using Findings = ConversionPlanner::Findings;
+using World = ConversionPlanner::World;
+
+constexpr size_t kNotedObjectsMax = 16384;
+
+// Null if the shard is not maintained here, or its counters show that nothing in it needs a change.
+const Shard* ShardToExamine(const World& world, ShardId id) {
+  const Shard* const shard = world.machine.FindShard(id);
+  if (shard == nullptr || !shard->owned()) return nullptr;
+  const auto& layouts = shard->chunks().layouts();
+  const ErasureProfile usual = world.policy.ProfileOfBucket("");
+  if (layouts.size() > layouts.count(usual)) return shard;
+  for (const ObjectTable* table : {&shard->objects(), &shard->versions().records()}) {
+    for (const auto& [kind, count] : table->counts().chunked) {
+      const ReplicaRule rule{kind.first, kind.second};
+      if (world.policy.has_buckets() || rule.source == mlog::REPLICA_SOURCE_BUCKET ||
+          (!layouts.empty() && world.policy.ProfileFor("", rule) != usual)) {
+        return shard;
+      }
+    }
+  }
+  return nullptr;
+}
+
+void ExamineRun(const Shard& shard, Run run, ErasureProfile profile, Findings& found,
+                bool only_coded = false) {
+  shard.chunks().ForEachChunk(
+      run.first, run.end(), [&](uint64_t sequence, const ChunkRecord& chunk) {
+        const ErasureProfile stored = chunk.stripe().value_or(StripeLayout()).profile;
+        if (chunk.length_bytes() >= kCodedChunkBytesMin && stored != profile &&
+            (stored.coded() || !only_coded)) {
+          found.chunks.push_back(
+              {ChunkHandle(shard.id(), sequence), profile, chunk.wanted_replicas()});
+        }
+      });
+}
+
+void ExamineObject(const World& world, const Shard& shard, const ObjectRecord& object,
+                   Findings& found) {
+  if (object.chunks().empty()) return;
+  const ReplicaRule now{object.replica_source(), object.wanted_replicas()};
+  const std::optional<uint32_t> of_bucket = world.policy.BucketReplicas(object.key());
+  const ReplicaSource source =
+      of_bucket.has_value() ? mlog::REPLICA_SOURCE_BUCKET : mlog::REPLICA_SOURCE_DEFAULT;
+  const DefaultReplicas setting =
+      shard.DefaultOf(of_bucket.value_or(world.policy.default_replicas()), world.registry_version);
+  if (setting.Rebind(now, source) == now) {
+    const ErasureProfile profile = world.policy.ProfileFor(object.key(), now);
+    for (const Run& run : object.chunks()) ExamineRun(shard, run, profile, found);
+  } else if (of_bucket.has_value() || now.source == mlog::REPLICA_SOURCE_BUCKET) {
+    // The other objects are DefaultReplicasPlanner's.
+    mlog::Command& command = found.commands.emplace_back();
+    command.set_shard(shard.id().value());
+    mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
+    op.set_default_replicas(setting.count);
+    op.set_registry_version(world.registry_version);
+    op.set_new_source(source);
+    *(object.in_history() ? op.add_versions() : op.add_keys()) = std::string(object.position());
+  }
+}
+
+// Uploads can stay open for weeks, and must not hold up a drain.
+void ExamineDrafts(const World& world, const Shard& shard, Findings& found) {
+  shard.drafts().ForEach([&](const Draft& draft) {
+    if (!draft.finished()) return;
+    const Draft& upload = *shard.drafts().Find(draft.upload);
+    const ErasureProfile profile =
+        world.policy.ProfileFor(draft.key, {upload.replica_source, upload.wanted_replicas});
+    for (const Run& run : draft.PrefixRuns()) ExamineRun(shard, run, profile, found);
+  });
+}
+
+// A stripe that no longer fits the disks would hold up a drain for the whole undo window. Replicas are not
+// worth coding.
+void ExamineDeleted(const World& world, const Shard& shard, const DoomedEntry& entry,
+                    Findings& found) {
+  const ErasureProfile profile = world.policy.ProfileOfBucket(BucketOfKey(entry.key));
+  for (const Run& run : entry.chunks) ExamineRun(shard, run, profile, found, /*only_coded=*/true);
+}
+
+}  // namespace
+
+void ConversionPlanner::NoteObject(ShardId shard, absl::string_view key, Generation generation) {
+  // Generation 0 stands for drafts, which only a scan examines.
+  if (generation != Generation(0) && noted_.size() < kNotedObjectsMax) {
+    noted_.push_back({shard, std::string(key), generation});
+  } else {
+    Scan(shard);
+  }
+}
+
+Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
+  Findings found;
+  // Half is left for the scan, so that steady writing does not stop it.
+  size_t visits_left = visits_max;
+  while (!noted_.empty() && visits_left > visits_max / 2) {
+    const Noted noted = std::move(noted_.front());
+    noted_.pop_front();
+    const Shard* const shard = ShardToExamine(world, noted.shard);
+    if (shard == nullptr) continue;
+    const ObjectRecord* object = shard->objects().Find(noted.key);
+    if (object == nullptr || object->generation() != noted.generation) {
+      object = shard->versions().Find(noted.key, noted.generation);
+    }
+    if (object != nullptr) {
+      ExamineObject(world, *shard, *object, found);
+    } else if (const DoomedEntry* const entry = shard->doomed().Find(noted.generation);
+               entry != nullptr && entry->restorable()) {
+      ExamineDeleted(world, *shard, *entry, found);
+    }
+    visits_left -=
+        std::min<size_t>(visits_left, 1 + (object == nullptr ? 0 : object->chunk_count()));
+  }
+  while (visits_left > 0 && shards_left() > 0) {
+    const bool begins = !scan_.has_value();
+    if (begins) {
+      const auto next = queued_.lower_bound(next_);
+      scan_ = Position{queued_.extract(next == queued_.end() ? queued_.begin() : next).value()};
+      next_ = scan_->shard.Next();
+    }
+    const Shard* const shard = ShardToExamine(world, scan_->shard);
+    if (shard != nullptr && begins) ExamineDrafts(world, *shard, found);
+    if (shard == nullptr || !ContinueScan(world, *shard, visits_left, found)) scan_.reset();
+  }
+  return found;
+}
+
+bool ConversionPlanner::ContinueScan(const World& world, const Shard& shard, size_t& visits_left,
+                                     Findings& found) {
+  if (scan_->table == Table::kDeleted) {
+    return shard.doomed().WalkRestorable(scan_->next_deleted, visits_left,
+                                         [&](const DoomedEntry& entry) {
+                                           ExamineDeleted(world, shard, entry, found);
+                                           return CountOf(entry.chunks);
+                                         });
+  }
+  const bool in_versions = scan_->table == Table::kVersions;
+  const ObjectTable& table = in_versions ? shard.versions().records() : shard.objects();
+  const auto visit = [&](const ObjectRecord& object) {
+    ExamineObject(world, shard, object, found);
+    visits_left -= std::min<size_t>(visits_left, 1 + object.chunk_count());
+    if (visits_left == 0) scan_->after = std::string(object.position());
+    return visits_left > 0;
+  };
+  // What is behind damage in the database keeps its layout.
+  if (!table.all_inline()) table.TryScan("", std::string(scan_->after), visit).IgnoreError();
+  if (visits_left == 0) return true;
+  scan_->after.clear();
+  scan_->table = in_versions ? Table::kDeleted : Table::kVersions;
+  return true;
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "common/base/steady_time.h"
+#include "common/types/ids.h"
+#include "services/master/maintenance/repair/copy_loads.h"
+#include "services/master/maintenance/repair/copy_task.h"
+
+namespace ballast::master {
+
+// Divides a rate that holds for the whole cluster among copies that begin and end all the time.
+//
+// The rate is cut into equal *lanes*; a copy takes one lane and keeps to its rate, and the lane is
+// free again when the copy's bytes must have gone, whatever else the copy waits for (fsync, report,
+// log). So the copies under way never take more than the whole, and while there is work nothing of
+// it is wasted: short copies, for which the time between one's end and the next one's begin would
+// count, make it good. In every second at most the rate + 2 % and a short copy for each lane is
+// begun. Without a limit there are lanes as well, but none is ever busy.
+//
+// Pure; time is an argument. Concurrency: none.
+class CopyLanes {
+ public:
+  static constexpr uint32_t kLanesMax = 16;
+  // A copy begins so much after it was ordered; of no account for short ones.
+  static constexpr absl::Duration kMargin = absl::Milliseconds(2);
+  static constexpr absl::Duration kShort = absl::Milliseconds(200);
+  // A lane whose short copy began late is free as much earlier, up to this.
+  static constexpr absl::Duration kCatchUp = absl::Milliseconds(20);
+
+  // `bytes_per_second`: 0 = no limit. `lanes`: 1..kLanesMax; more copies than that may not be
+  // possible. Copies under way keep to their share of the new rate, so their lanes are free sooner
+  // or later than they would have been.
+  void Set(uint64_t bytes_per_second, uint32_t lanes, SteadyTime now);
+
+  // A copy of `bytes` begins now. Returns its share of the whole in millionths; none: all lanes are
+  // busy.
+  std::optional<uint32_t> TryBegin(uint64_t bytes, SteadyTime now);
+
+  // When the next lane will be free; none if one is free now.
+  std::optional<SteadyTime> NextFree(SteadyTime now) const;
+
+  bool limited() const { return bytes_per_second_ > 0; }
+
+ private:
+  uint64_t bytes_per_second_ = 0;
+  std::vector<SteadyTime> busy_until_ = std::vector<SteadyTime>(1);
+};
+
+struct CopyLimits {
+  size_t waiting_max = 16384;                          // tasks not begun
+  size_t under_way_max = 256;                          // tasks begun
+  CopySlots slots;                                     // of one server in one budget
+  size_t examined_max = 1024;                          // waiting tasks looked at in one step
+  int orders_max = 16;                                 // Replicate sent for one task
+  absl::Duration start_timeout = absl::Seconds(60);    // for servers that have not reported yet
+  absl::Duration report_timeout = absl::Minutes(10);   // from the target's result to the log
+  absl::Duration absence_timeout = absl::Seconds(10);  // see JudgeTarget; and two heartbeats
+};
+
+// What a step wants done. Verifies may repeat from step to step; whoever sends them knows what is
+// under way.
+struct CopyEffects {
+  struct Replicate {
+    CopyId copy = 0;
+    CopyTask task;
+    uint32_t length_bytes = 0;
+    Crc32c crc32c;
+    SourceList sources;      // the first one sends, and is the one that the copy is counted for
+    uint32_t share_ppm = 0;  // of what its budget may use in the cluster; 0: all of it
+    bool is_first = false;   // the bytes are to be promised to the target
+    bool rebuilds = false;   // the sources hold other fragments, from which it is decoded
+  };
+  struct Verify {
+    ServerIndex server;
+    ChunkHandle handle;
+  };
+  // One log entry: `add` becomes a location and `drop`, if any, is none any more; `trim`, if any,
+  // is trimmed with `keep`. Answer: OnLogged.
+  struct Log {
+    CopyId copy = 0;
+    ChunkHandle handle;
+    ServerIndex add;
+    ServerIndex drop;
+    ServerIndex trim;
+    uint32_t keep = 0;
+  };
+  struct Finished {
+    CopyId copy = 0;
+    CopyTask task;
+    CopyOutcome outcome;
+  };
+  std::vector<Replicate> replicates;
+  std::vector<Verify> verifies;
+  std::vector<Log> logs;
+  std::vector<Finished> finished;
+};
+
+// All copies of a leader's term: tasks in, commands and log entries out, outcomes back
+// (docs/internals/protocols/moves.md, "A copy"). It chooses the server that sends, counts what every server
+// has under way, and keeps each budget within its rate for the whole cluster.
+//
+//   waiting ----> ordered ----> reporting ----> logging ----> finished, OK
+//      |             |              |  ^___________|
+//      +-------------+--------------+--------------------> finished, failed
+//
+//   waiting    not begun: limits, an earlier task of the same chunk, or servers that have not
+//              reported yet. Whether target and trim_from will do is judged when it begins.
+//   ordered    Replicate is to be under way at the target; sent whenever it is not
+//   reporting  the target says that it is done. Waits until the target reports the replica live and
+//              verified and, for a move, `keep` replicas beside the one to trim are firm
+//   logging    the entry is proposed
+//
+// Guarantees
+//   * A trim is asked for only while at least keep = min(wanted, replicas that counted or were
+//     expected before the copy) other replicas are firm (ReplicaStatus).
+//   * Tasks of one chunk run one after another, in the order of their offers; so never two copies
+//     of a chunk go to one target, and each one sees what the one before has logged. The fragments of
+//     a stripe are copied one at a time too, and never to a server that holds a sibling.
+//   * Every task ends, if Step is called from time to time: each wait is for something that its
+//     server reports, or for that server's death, or has a timeout.
+//   * Deadlines end waits and never prove anything: a task that is given up leaves a replica that
+//     counts once it is reported.
+//   * The server that a copy is counted for is the one that sends it.
+//
+// Level-triggered: a step looks at every task under way anew, so events may be lost, doubled or
+// late. Pure; time is an argument. Concurrency: none.
+class CopyScheduler {
+ public:
+  enum class State { kWaiting, kOrdered, kReporting, kLogging };
+  explicit CopyScheduler(CopyLimits limits = {}) : limits_(limits) {}
+
+  // Hold at once, for tasks under way as well.
+  void SetLimits(const CopyLimits& limits) { limits_ = limits; }
+  const CopyLimits& limits() const { return limits_; }
+  // What a budget may use in the whole cluster, 0: no limit; `receivers`: servers that may take
+  // replicas.
+  void SetRate(CopyBudget budget, uint64_t bytes_per_second, size_t receivers, SteadyTime now);
+
+  // A task that waits until it can begin. RESOURCE_EXHAUSTED / OVERLOADED if too many wait.
+  absl::StatusOr<CopyId> Offer(const CopyTask& task, SteadyTime now);
+  // A task that begins with the next step, as part of its budget, which it takes up at once.
+  //   RESOURCE_EXHAUSTED / OVERLOADED   a server is at its limit, or the budget's rate is used up
+  //                                     (until NextFree): nothing was done
+  //   others                            there is nothing to copy
+  absl::StatusOr<CopyId> OfferNow(const CopyTask& task, const CopyView& view, SteadyTime now);
+  // None if the rate lets a copy begin now.
+  std::optional<SteadyTime> NextFree(CopyBudget budget, SteadyTime now) const {
+    return budgets_[static_cast<size_t>(budget)].lanes.NextFree(now);
+  }
+
+  // The Replicate that the last step asked for was sent as `command_id`.
+  void OnOrdered(CopyId copy, uint64_t command_id);
+  // A command's result; those of other commands are ignored.
+  void OnResult(ServerIndex server, uint64_t command_id, const absl::Status& status,
+                uint64_t bytes);
+  // OK: applied. OVERLOADED: it will be proposed again. Otherwise the task fails with it.
+  void OnLogged(CopyId copy, const absl::Status& status);
+
+  // Looks at every task under way, then begins what may begin.
+  void Step(const CopyView& view, SteadyTime now, CopyEffects& effects);
+
+  bool empty() const { return copies_.empty(); }
+  // Some task of this chunk has not ended.
+  bool HasChunk(ChunkHandle handle) const { return by_chunk_.contains(handle); }
+  // True once its first Replicate was asked for.
+  bool HasBegun(CopyId copy) const { return under_way_.contains(copy); }
+  size_t under_way_count() const { return under_way_.size(); }
+  // What the budget has under way on each server, tasks that OfferNow took included.
+  const CopyLoads& loads(CopyBudget budget) const {
+    return budgets_[static_cast<size_t>(budget)].loads;
+  }
+  // fn(const CopyTask&, State, SteadyTime since, ServerIndex source) for every task that has not
+  // ended, in the order of their offers. `since`: in this state; `source`: sends, 0 if not chosen.
+  template <typename Fn>
+  void ForEach(Fn&& fn) const {
+    for (const auto& [id, copy] : copies_) {
+      fn(copy.task, copy.state, copy.since, copy.source);
+    }
+  }
+  // Copies that ended lately.
+  const CopyHistory& history() const { return history_; }
+
+ private:
+  struct Copy {
+    CopyTask task;
+    State state = State::kWaiting;
+    SteadyTime since;  // of the state
+    uint32_t keep = 0;
+    bool replaces_damaged = false;
+    ServerIndex source;                        // that it is counted for; 0: not counted yet
+    uint32_t length_bytes = 0;                 // likewise
+    uint32_t share_ppm = 0;                    // CopyEffects::Replicate
+    std::optional<Liveness::Holder> holder;    // of the target, when it began
+    absl::InlinedVector<uint64_t, 2> ordered;  // command ids
+    std::optional<absl::Status> result;        // of Replicate, or of the log; to be looked at
+    uint64_t bytes = 0;
+    uint64_t heartbeat_count = 0;  // of the target when it began to report
+  };
+  struct Budget {
+    CopyLoads loads;
+    CopyLanes lanes;
+  };
+  // What the start of one step has given away already.
+  using Granted = std::map<ServerIndex, uint64_t>;
+
+  Budget& BudgetFor(const Copy& copy) {
+    return budgets_[static_cast<size_t>(BudgetOf(copy.task.purpose))];
+  }
+  // Counts the copy for `source` from now on; 0: for nobody.
+  void CountFor(Copy& copy, ServerIndex source, uint32_t length_bytes);
+  SourceList SourcesOf(const Copy& copy, const ChunkStatus& chunk);
+  // OK if the target and the first source can take the copy now, else OVERLOADED.
+  absl::Status CheckSlots(const Copy& copy, const ChunkStatus& chunk, const SourceList& sources);
+
+  void Examine(CopyId id, Copy& copy, const CopyView& view, SteadyTime now, CopyEffects& effects);
+  void ExamineOrdered(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,
+                      CopyEffects& effects);
+  void ExamineReporting(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,
+                        CopyEffects& effects);
+  // What is between a reporting copy and its log entry: OK if nothing, UNAVAILABLE / NOT_READY if
+  // it must be waited for, otherwise why the task fails.
+  absl::Status JudgeTarget(const Copy& copy, const ChunkStatus& chunk, const CopyView& view,
+                           SteadyTime now, CopyEffects& effects) const;
+  absl::Status JudgeTrim(const Copy& copy, const ChunkStatus& chunk, const CopyView& view,
+                         CopyEffects& effects) const;
+  bool IsSiblingUnderWay(const StripeStatus& stripe) const;
+  void BeginSome(const CopyView& view, SteadyTime now, CopyEffects& effects);
+  // OK if it may begin now, NOT_READY if it must wait, otherwise why it fails.
+  absl::Status JudgeStart(const Copy& copy, const CopyView& view, const Granted& granted) const;
+  void TryBegin(CopyId id, Copy& copy, const CopyView& view, SteadyTime now, Granted& granted,
+                CopyEffects& effects);
+  void Finish(CopyId id, absl::Status status, SteadyTime now, CopyEffects& effects);
+
+  CopyLimits limits_;
+  std::array<Budget, kCopyBudgets> budgets_;
+  CopyHistory history_;
+  CopyId last_id_ = 0;
+  std::map<CopyId, Copy> copies_;
+  std::set<CopyId> under_way_;
+  std::set<CopyId> first_waiting_;  // waiting, and the first task of its chunk
+  CopyId next_waiting_ = 0;         // where the next step looks on in first_waiting_
+  std::map<ChunkHandle, std::deque<CopyId>> by_chunk_;  // in the order of their offers
+  std::map<uint64_t, CopyId> by_command_;
+};
+
+}  // namespace ballast::master

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
+#include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "common/base/steady_time.h"
+#include "common/types/ids.h"
+#include "services/master/fleet/replica_status.h"
+#include "services/master/maintenance/chunk_walk.h"
+#include "services/master/maintenance/repair/repair_planner.h"
+#include "services/master/metadata/chunks/chunk_catalog.h"
+
+namespace ballast::master {
+
+// What lacks something, most urgent first. The order is that in which needs are offered.
+enum class NeedClass : uint8_t {
+  kOneLeft = 0,  // one replica is at hand, more are wanted
+  kTwoLeft = 1,
+  kMoreLeft = 2,
+  kDrain = 3,    // on a server or in a bundle that is to be emptied
+  kSpread = 4,   // in fewer zones than could be
+  kDamaged = 5,  // a damaged replica beside those that are wanted
+  kSurplus = 6,  // more replicas than wanted
+  kGather = 7,   // not in one copyset
+};
+inline constexpr size_t kNeedClasses = 8;
+
+// Finds the chunks that lack something and offers them by urgency.
+//
+// It walks through all chunks, a bounded number a step, round and round, and sooner looks at those
+// that were noted. A need is only ever a reason to look: whoever takes it assesses the chunk anew.
+// Shards that are not settled are passed over: unknown is not lost. At most kNeedsMax
+// chunks of a class are kept; what does not fit is found in a later round.
+//
+// Concurrency: none. Never fails. Nothing is kept of a chunk that lacks nothing.
+class RepairQueue {
+ public:
+  static constexpr size_t kNeedsMax = 65536;
+
+  // Of a whole round.
+  struct Counts {
+    uint64_t chunks = 0;
+    uint64_t lost = 0;
+    std::array<uint64_t, kNeedClasses> needs{};
+    uint64_t unsettled_shards = 0;
+    // By server that drains: what still lies there, whatever else its chunks lack.
+    struct Left {
+      uint64_t chunks = 0;
+      uint64_t bytes = 0;
+      uint64_t damaged = 0;  // replicas beside these, which nothing is copied from
+    };
+    std::map<ServerIndex, Left> draining;
+    uint64_t bytes_short = 0;  // that copies for kOneLeft to kMoreLeft will write
+  };
+
+  // Something has happened that concerns many chunks: a new round begins with the next step, or,
+  // if one that was begun so is under way, when that has ended. So news that never cease keep no
+  // round from ending, nor the chunks at its end from being looked at.
+  void BeginRound();
+  // True between BeginRound and the end of a round that has begun since.
+  bool fresh_round() const { return fresh_; }
+
+  // Chunks to look at soon. Those beyond a bound are dropped: the walk finds them anyhow.
+  void Note(absl::Span<const ChunkHandle> handles);
+
+  // Looks at up to `examine_max` chunks. Returns how many it looked at.
+  size_t Step(const ChunkWorld& world, size_t examine_max);
+
+  enum class Verdict {
+    kTaken,    // is being dealt with, or lacks nothing any more: forget it
+    kBusy,     // could be dealt with but for limits: offer it again
+    kBlocked,  // nothing can be done now: forget it until the next round
+  };
+  // Offers needs of the classes first..last in order, at most `offers_max`, and of one class no
+  // more after `busy_max` were busy. In a class it goes on where it ended the last time, round and
+  // round, so that those that wait for one slow server do not hide the others. True: there were
+  // more, and not all of these were busy, so that it makes sense to go on soon.
+  bool Offer(NeedClass first, NeedClass last, size_t offers_max, size_t busy_max,
+             absl::FunctionRef<Verdict(ChunkHandle, NeedClass)> take);
+
+  bool HasNeeds(NeedClass first, NeedClass last) const;
+  // Of the last whole round.
+  const Counts& counts() const { return counts_; }
+  uint64_t rounds() const { return rounds_; }
+
+ private:
+  void Look(const ChunkWorld& world, const ShardReports& reports, ChunkHandle handle,
+            const ChunkRecord& record, bool count);
+  void Set(ChunkHandle handle, NeedClass need);
+  void Forget(ChunkHandle handle);
+  void EndRound();
+
+  absl::btree_set<ChunkHandle> noted_;
+  std::array<absl::btree_set<ChunkHandle>, kNeedClasses> needs_;
+  std::array<ChunkHandle, kNeedClasses> next_offer_;
+  absl::btree_map<ChunkHandle, NeedClass> class_of_;
+  ChunkWalk walk_;
+  bool fresh_ = false;
+  bool again_ = false;  // another fresh round follows
+  uint64_t rounds_ = 0;
+  Counts counting_;
+  Counts counts_;
+};
+
+// The class of an assessed need; kNone and kLost have none.
+std::optional<NeedClass> ClassOf(const Assessment& assessment);
+
+struct LossLimits {
+  size_t servers_min = 3;        // at least so many; those of one machine count as one
+  double capacity_share = 0.25;  // holding together at least this much of the cluster's capacity
+  absl::Duration within = absl::Minutes(1);  // fell silent within this time
+  absl::Duration hold = absl::Minutes(10);   // then only last copies are repaired for so long
+  // When so many are back that the others alone would not have opened it, these get so long to
+  // follow.
+  absl::Duration follow = absl::Seconds(15);
+};
+
+// Tells a failure of machines from a failure of whatever they share (a switch, a power feed, the
+// master's own network): when many servers fall silent together they will probably come back
+// together, and copying everything they held would cost more than it saves.
+//
+//            >= servers_min silent within `within`, with >= capacity_share of the capacity
+//   closed  ------------------------------------------------------------------------------> open
+//           <------------------------------------------------------------------------------
+//             `hold` after the last server fell silent in the open state; `follow` after so many
+//             are back that the rest is a small loss; Release; all are back
+//
+// While it is open only chunks with one replica left are repaired. Smaller losses never open it.
+// Pure; time is an argument. Concurrency: none.
+class LossBreaker {
+ public:
+  explicit LossBreaker(LossLimits limits = {}) : limits_(limits) {}
+
+  // A server is dead: it holds `capacity_share` (0..1) of all registered capacity and was last
+  // heard at `silent_since`. `machine` is the same for all disks of a machine; empty: not known.
+  void OnDead(ServerIndex server, double capacity_share, SteadyTime silent_since, SteadyTime now,
+              std::string machine = "");
+  // It lives again, or was removed.
+  void OnBack(ServerIndex server, SteadyTime now);
+  void Tick(SteadyTime now);
+  // An operator knows better. Servers that are silent now do not open it again.
+  void Release();
+
+  const LossLimits& limits() const { return limits_; }
+  bool open() const { return open_until_.has_value(); }
+  // When it closes by itself; none while closed.
+  std::optional<SteadyTime> open_until() const { return open_until_; }
+  size_t silent_count() const { return silent_.size(); }
+
+ private:
+  struct Silent {
+    ServerIndex server;
+    double share = 0;
+    SteadyTime since;
+    std::string machine;
+  };
+  void Forget(ServerIndex server);
+  bool ShouldOpen() const;
+
+  LossLimits limits_;
+  std::deque<Silent> silent_;  // by time
+  std::optional<SteadyTime> open_until_;
+};
+
+}  // namespace ballast::master

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/node_hash_map.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "common/base/varint_codec.h"
+#include "common/store/ordered_store.h"
+#include "common/types/ids.h"
+#include "services/master/metadata/database/database_keys.h"
+#include "services/master/metadata/history/as_of.h"
+#include "services/master/metadata/objects/object_record.h"
+
+namespace ballast::master {
+
+// What a table holds of one bucket.
+struct TableUsage {
+  uint64_t records = 0;  // with the markers
+  uint64_t markers = 0;
+  uint64_t bytes = 0;
+};
+
+// Sums over the records of a table, which stay in memory wherever the records are.
+struct TableCounts {
+  // `change` is 1 or -1.
+  void Add(const ObjectRecord& record, int change);
+
+  void Write(VarintWriter& out) const;
+  static TableCounts Read(VarintReader& in);
+
+  uint64_t records = 0;
+  // Objects that are not inline, by source and wanted replicas; no count is 0.
+  std::map<std::pair<ReplicaSource, uint32_t>, uint64_t> chunked;
+  absl::flat_hash_map<std::string, TableUsage> usage;  // by bucket; none is empty
+  TableUsage bucketed;                                 // the sum of `usage`
+};
+
+// Loads data into the store's cache, from any thread. Blocks; DATA_LOSS if the data is damaged.
+using Prefetch = absl::AnyInvocable<absl::Status()>;
+
+// Ends the process unless `status` is OK: a member that cannot read its state cannot apply a command.
+void CheckReadable(const absl::Status& status);
+// `handler` runs before that for DATA_LOSS, on the same thread, and need not return. Set it before
+// any master starts.
+void SetUnreadableHandler(void (*handler)(const absl::Status&));
+
+// What a checkpoint records of a shard's table.
+struct StoredTable {
+  TableId id = 0;
+  TableCounts counts;
+};
+
+// Of a shard whose objects or versions a salvage could not rebuild exactly.
+struct EntryLosses {
+  bool may_be_outdated = false;  // entries were kept that the damaged blocks may have changed
+  // Those of them that have chunks. They are not in the database, since the chunks may be gone.
+  std::vector<ObjectRecord> withheld;
+};
+
+// The records of all tables of a master, in an OrderedStore. ObjectTable is its interface.
+//
+// Concurrency: none. Failure: methods that return no status use CheckReadable.
+class ObjectDatabase {
+ public:
+  // An empty one, or that of a checkpoint's catalog image.
+  static absl::StatusOr<std::shared_ptr<ObjectDatabase>> Open(
+      const store::StoreOpener& opener, const std::shared_ptr<store::TableDirectory>& directory,
+      std::optional<absl::string_view> image);
+
+  const std::shared_ptr<store::OrderedStore>& store() const { return store_; }
+
+  // --- tables ---
+  TableId CreateTable(TableKind kind);
+  // Sweep removes its records.
+  void DropTable(TableId table);
+  // The tables that the checkpoint has for a shard, once. The caller drops them in the end.
+  std::vector<StoredTable> ClaimTables(ShardId shard);
+  // Removes up to `records` of dropped tables. True if there may be more.
+  bool Sweep(size_t records);
+  // Finds the records for the next Sweep, so that it does not wait for a disk. Null if there are none.
+  store::BlockingRead PlanSweep(size_t records);
+
+  // --- records ---
+  // Null if there is none. Valid until that position changes or TrimCache is called.
+  const ObjectRecord* Find(TableId table, absl::string_view position);
+  // Null if Find would not wait for a disk.
+  Prefetch PlanPrefetch(TableId table, absl::string_view position);
+  // Takes a record out of the cache, before it is replaced or erased.
+  std::optional<ObjectRecord> Take(TableId table, absl::string_view position);
+  void Write(TableId table, const ObjectRecord& record);
+  void Erase(TableId table, absl::string_view position);
+  // A table's records at one moment. Until it is read, it costs no memory, and only delays the
+  // removal of replaced records from the disk.
+  struct Snapshot {
+    std::shared_ptr<store::OrderedStore> store;  // outlives the cursor
+    std::unique_ptr<store::Cursor> cursor;
+  };
+  // Of the present, or of the moment of `earlier` unless a salvage has replaced its store.
+  Snapshot TakeSnapshot(TableId table, const Snapshot* earlier = nullptr) const;
+  // As ObjectTable::Scan. `earlier` is as above, and requires an empty prefix.
+  absl::Status Scan(TableId table, absl::string_view prefix, absl::string_view after,
+                    absl::FunctionRef<bool(const ObjectRecord&)> fn,
+                    const Snapshot* earlier = nullptr);
+  // As Find, for the newest entry of `key` in a table of versions that existed at the moment.
+  const ObjectRecord* FindAt(TableId table, absl::string_view key, const Moment& moment);
+  // Null if FindAt would not wait for a disk.
+  Prefetch PlanPrefetchAt(TableId table, absl::string_view key, const Moment& moment);
+  // Empties the cache of Find if it is large.
+  void TrimCache();
+
+  // --- checkpoints ---
+  struct OwnedTable {
+    ShardId shard;
+    TableId id = 0;
+    const TableCounts* counts = nullptr;
+  };
+  // The catalog of the result is the image for Open. Tables other than `owned` are dropped there.
+  store::CheckpointWriter BeginCheckpoint(const std::vector<OwnedTable>& owned);
+  bool WantsCheckpoint() const { return salvage_unsaved_ || store_->WantsCheckpoint(); }
+  // The cost of replaying what changed since the last one was begun: a Write counts as one, and an
+  // Erase as several, because its replay reads a table.
+  uint64_t changes() const { return changes_; }
+
+  // --- damage ---
+  // The records whose inline value is lost: the version id, by RecordKey.
+  using LostValues = std::map<std::string, uint64_t>;
+  const LostValues& lost_values() const { return lost_values_; }
+  // `handler` runs when a read meets damage, and may call Salvage. The read then continues.
+  void SetDamageHandler(std::function<void()> handler) { on_damage_ = std::move(handler); }
+  // Replaces the store, if it is damaged, by what can be read or rebuilt. Records stay valid, and an
+  // error changes nothing. DATA_LOSS: another attempt would fail too.
+  absl::Status Salvage(const std::vector<OwnedTable>& owned, uint64_t unix_ms);
+  // How often the store was replaced, and how often as of the last Settle.
+  uint64_t salvages() const { return salvages_; }
+  uint64_t settled_salvages() const { return settled_salvages_; }
+  // How often Salvage has succeeded, also by finding no damage: a compaction may have replaced its table.
+  uint64_t recoveries() const { return recoveries_; }
+  // Ends the life of records, and returns the auxiliary tables that have lost some since the last call.
+  std::set<TableId> Settle();
+  // Whether a command of this time may have found a record in the table that has been lost since. If
+  // so, its outcome now does not follow from the log, and a checkpoint is wanted.
+  bool PrecedesLoss(TableId auxiliary, uint64_t unix_ms);
+  // The same for an object.
+  bool PrecedesLoss(TableId objects, absl::string_view key, uint64_t unix_ms);
+  // Since the last call. These shards are inconsistent until Shard::ReconcileEntries.
+  std::map<ShardId, EntryLosses> TakeEntryLosses() { return std::exchange(entry_losses_, {}); }
+
+ private:
+  // Repeats `read` if it meets damage and the store is replaced.
+  absl::Status ReadStore(absl::FunctionRef<absl::Status(store::OrderedStore&)> read);
+  ObjectDatabase() = default;
+  // Returns the catalog of the store.
+  absl::StatusOr<absl::string_view> Restore(absl::string_view image);
+  std::optional<ObjectRecord>& Cache(TableId table, const std::string& key,
+                                     std::optional<absl::string_view> value);
+  std::optional<ObjectRecord>& Load(TableId table, absl::string_view position);
+  // Sets `found_` to the result of that search, unless it would wait for a disk.
+  bool SearchCached(TableId table, absl::string_view key, const Moment& moment);
+  // The record at the cursor, or null if it is at its end.
+  const ObjectRecord* CacheAt(TableId table, const store::Cursor& cursor);
+  void EndSearches();
+
+  std::shared_ptr<store::OrderedStore> store_;
+  ObjectCodec codec_;
+  uint32_t tables_created_ = 0;
+  uint64_t changes_ = 0;
+  std::set<TableId> tables_;  // all that may have records
+  std::map<ShardId, std::vector<StoredTable>> unclaimed_;
+  std::deque<TableId> dropped_;
+  std::string swept_;             // of the first of them: no record is before this position
+  std::vector<TableId> unswept_;  // dropped, but damaged
+  struct SweepBatch {
+    std::string from;  // a RecordKey; empty: there is no batch
+    uint64_t salvages = 0;
+    std::vector<std::string> positions = {};
+    bool more = false;
+    bool failed = false;
+  };
+  std::shared_ptr<SweepBatch> sweep_batch_ = std::make_shared<SweepBatch>();
+  // By RecordKey; also what was found to be absent.
+  absl::node_hash_map<std::string, std::optional<ObjectRecord>> cache_;
+  size_t cache_bytes_ = 0;  // at most
+
+  LostValues lost_values_;
+  std::function<void()> on_damage_;
+  uint64_t salvages_ = 0;
+  uint64_t settled_salvages_ = 0;
+  uint64_t recoveries_ = 0;
+  bool salvage_unsaved_ = false;
+  std::set<TableId> unsettled_;
+  std::map<TableId, uint64_t> loss_unix_ms_;
+  std::map<ShardId, EntryLosses> entry_losses_;
+  std::vector<store::Gap> gaps_;  // without their bytes
+
+  // Both are kept until the next change or sweep, since a new cursor costs as much as a search.
+  struct Found {
+    TableId table = 0;
+    std::string key;
+    Moment moment;
+    const ObjectRecord* entry = nullptr;
+  };
+  Found found_;
+  std::unique_ptr<store::Cursor> search_;
+};
+
+}  // namespace ballast::master

@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/metadata/history/as_of_reads.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/routing/shard_router.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "common/types/objects/buckets.h"
+#include "services/master/metadata/database/stored_listing.h"
+#include "services/master/metadata/objects/version_commands.h"
+#include "services/master/metadata/requests.h"
+
+namespace ballast::master {
+namespace {
+
+absl::StatusOr<Moment> MomentOf(const Shard& shard, absl::string_view key, const v1::AsOf& as_of) {
+  if (as_of.has_unix_ms()) return Moment{.unix_ms = as_of.unix_ms()};
+  if (const mlog::BucketRules* const rules = shard.FindRules(BucketOfKey(key))) {
+    for (const mlog::Snapshots::Snapshot& snapshot : rules->snapshots().snapshots()) {
+      if (snapshot.id() == as_of.snapshot_id()) {
+        return Moment{.last_generation = Generation(snapshot.generation())};
+      }
+    }
+  }
+  return InvalidArgument("as_of: the bucket has no such snapshot");
+}
+
+std::string PositionBehind(const std::string& key) {
+  return key.empty() ? key : VersionPosition(key, Generation(0));
+}
+
+// For tables in memory, where it looks up each key that has an entry.
+absl::StatusOr<ListPage> ListInMemory(const MasterMachine& machine, const ListQuery& query,
+                                      const v1::AsOf& as_of) {
+  const std::vector<const ObjectTable*> tables = ServedTables(machine);
+  absl::string_view folder =
+      absl::StartsWith(query.after, query.prefix) ? FolderOf(query.after, query) : "";
+  ListPage page;
+  std::string key(query.after);
+  for (bool more = true; more;) {
+    const std::string after = key;
+    const ListPage entries =
+        ListObjects(tables, {query.prefix, after, "", kListPageMax, PositionBehind(after)});
+    more = entries.more;
+    for (const ListEntry& entry : entries.entries) {
+      if (entry.object->key() == key) continue;
+      key = std::string(entry.object->key());
+      if (!folder.empty() && absl::StartsWith(key, folder)) continue;
+      const auto shown = FindAsOf(machine, key, std::nullopt, as_of);
+      if (absl::IsNotFound(shown.status())) continue;
+      RETURN_IF_ERROR(shown.status());
+      page.more = page.entries.size() == query.limit;
+      if (page.more) return page;
+      folder = FolderOf((*shown)->key(), query);
+      page.entries.push_back(folder.empty() ? ListEntry{(*shown)->key(), *shown}
+                                            : ListEntry{folder});
+    }
+  }
+  return page;
+}
+
+}  // namespace
+
+absl::StatusOr<const ObjectRecord*> FindAsOf(const MasterMachine& machine, absl::string_view key,
+                                             std::optional<uint64_t> version_id,
+                                             const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(const Shard* shard, machine.Serving(machine.ShardOf(key)));
+  ASSIGN_OR_RETURN(const Moment moment, MomentOf(*shard, key, as_of));
+  const ObjectRecord* const entry = shard->FindEntryAt(key, moment);
+  if (entry == nullptr || !moment.Shows(*entry) ||
+      (version_id.has_value() && *version_id != PublicIdOf(*entry))) {
+    return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such object at that moment");
+  }
+  return entry;
+}
+
+void PlanPrefetchAsOf(const MasterMachine& machine, absl::string_view key, const v1::AsOf& as_of,
+                      std::vector<Prefetch>& plan) {
+  const size_t planned = plan.size();
+  machine.PlanPrefetch(key, /*version_id=*/0, plan);
+  const Shard* const shard = machine.FindShard(machine.ShardOf(key));
+  if (shard == nullptr) return;
+  const ObjectTable& versions = shard->versions().records();
+  const absl::StatusOr<Moment> moment = MomentOf(*shard, key, as_of);
+  if (!moment.ok() || versions.database() == nullptr || versions.size() == 0) return;
+  const ObjectRecord* const current = plan.size() == planned ? shard->objects().Find(key) : nullptr;
+  if (current != nullptr && moment->Existed(*current)) return;
+  Prefetch prefetch = versions.database()->PlanPrefetchAt(versions.id(), key, *moment);
+  if (prefetch) plan.push_back(std::move(prefetch));
+}
+
+bool HasStoredTables(const MasterMachine& machine) {
+  const std::vector<const ObjectTable*> tables = machine.ServedObjects();
+  return !tables.empty() && tables.front()->database() != nullptr;
+}
+
+PageReader PlanPagesAsOf(const MasterMachine& machine, const v1::ListObjectsRequest& request) {
+  if (!HasStoredTables(machine)) {
+    return [&machine, &request](const std::string& after, size_t limit) {
+      return ListInMemory(machine, {request.prefix(), after, request.delimiter(), limit},
+                          request.as_of());
+    };
+  }
+  absl::Status status;
+  absl::flat_hash_map<TableId, Moment> moments(size_t{2} * machine.shard_count());
+  machine.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving()) return;
+    const absl::StatusOr<Moment> moment = MomentOf(shard, request.prefix(), request.as_of());
+    status.Update(moment.status());
+    moments[shard.objects().id()] = moments[shard.versions().records().id()] =
+        moment.value_or(Moment());
+  });
+  return [listing = std::make_unique<StoredListing>(ServedTables(machine), request.prefix()),
+          moments = std::move(moments), status,
+          &request](const std::string& after, size_t limit) -> absl::StatusOr<ListPage> {
+    RETURN_IF_ERROR(status);
+    return listing->ListAt(
+        {request.prefix(), after, request.delimiter(), limit, PositionBehind(after)}, moments);
+  };
+}
+
+namespace {
+
+using Readers = std::vector<std::unique_ptr<AuxiliaryTable::Reader>>;
+
+// The first `count` records after a position, of all readers together. Each round reads a share from every reader
+// that may still have one of them.
+absl::StatusOr<std::map<std::string, std::string>> ReadLeast(const Readers& readers,
+                                                             const std::string& after,
+                                                             size_t count) {
+  std::map<std::string, std::string> least;
+  std::vector<std::pair<AuxiliaryTable::Reader*, std::string>> open;
+  for (const auto& reader : readers) open.emplace_back(reader.get(), after);
+  while (!open.empty()) {
+    const size_t share = count / open.size() + 2;
+    for (auto& [reader, from] : std::exchange(open, {})) {
+      size_t taken = 0;
+      std::string last;
+      RETURN_IF_ERROR(reader->Scan(from, [&](absl::string_view position, absl::string_view value) {
+        if (least.size() == count && position > least.rbegin()->first) return false;
+        last = std::string(position);
+        least.emplace(last, value);
+        if (least.size() > count) least.erase(std::prev(least.end()));
+        return ++taken < share;
+      }));
+      if (taken == share) open.emplace_back(reader, std::move(last));
+    }
+  }
+  return least;
+}
+
+// The revisions that ended the periods, by shard and StateId.
+struct Deletions {
+  uint32_t shard_count = 0;
+  std::map<std::pair<ShardId, std::string>, uint64_t> by_period;
+};
+
+absl::Status FillDeleted(absl::string_view position, absl::string_view value,
+                         const Deletions& deletions, v1::DeletedEntry& entry) {
+  position.remove_prefix(DeletedEntries::kRecordPrefix.size());
+  const auto record = AuxiliaryTable::Parse<mlog::DeletedRecord>(value);
+  ASSIGN_OR_RETURN(const ObjectRecord object,
+                   DeletedEntries::EntryOf(KeyOfVersionPosition(position), record));
+  FillInfo(object, *entry.mutable_object());
+  entry.set_removed_unix_ms(record.removed_unix_ms());
+  entry.set_cause(static_cast<v1::DeletedEntry::Cause>(record.cause()));
+  entry.set_restored_generation(record.restored_generation());
+  const auto deletion = deletions.by_period.find(
+      {ShardOfKey(object.key(), deletions.shard_count),
+       DeletedEntries::StateId(DeletedEntries::NameOf(object.key()), record.period())});
+  if (deletion != deletions.by_period.end()) entry.set_deleted_revision(deletion->second);
+  return absl::OkStatus();
+}
+
+void SumRetained(const MasterMachine& machine, v1::GetHistoryResponse& response) {
+  machine.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving()) return;
+    for (const auto& [id, state] : shard.deleted().states()) {
+      if (!state.retained()) continue;
+      response.set_retained_entries(response.retained_entries() + state.restorable());
+      response.set_retained_bytes(response.retained_bytes() + state.bytes());
+    }
+  });
+}
+
+}  // namespace
+
+void ReadHistory(const MasterMachine& machine, const v1::GetHistoryRequest& request,
+                 uint64_t unix_ms, uint64_t default_window_ms, v1::GetHistoryResponse& response) {
+  if (request.buckets().empty()) SumRetained(machine, response);
+  for (const std::string& bucket : request.buckets()) {
+    const UndoOwner owner = UndoOwner::Parse(bucket);
+    v1::GetHistoryResponse::Bucket& sum = *response.add_buckets();
+    sum.set_window_ms(default_window_ms);
+    std::map<uint64_t, v1::GetHistoryResponse::SnapshotUsage> snapshots;
+    machine.ForEachShard([&](const Shard& shard) {
+      if (!shard.serving()) return;
+      sum.set_window_ms(shard.UndoWindowOf(owner).value_or(sum.window_ms()));
+      sum.set_complete_from_unix_ms(std::max(
+          sum.complete_from_unix_ms(), shard.UndoCompleteFrom(owner, unix_ms, default_window_ms)));
+      for (const mlog::UndoState* const state : shard.deleted().StatesOf(owner)) {
+        sum.set_deleted_entries(sum.deleted_entries() + state->restorable());
+        sum.set_deleted_bytes(sum.deleted_bytes() + state->bytes());
+      }
+      const mlog::BucketRules* const rules = shard.FindRules(bucket);
+      if (rules == nullptr) return;
+      for (const mlog::Snapshots::Snapshot& snapshot : rules->snapshots().snapshots()) {
+        v1::GetHistoryResponse::SnapshotUsage& usage = snapshots[snapshot.id()];
+        usage.set_id(snapshot.id());
+        usage.set_versions(usage.versions() + snapshot.held_versions());
+        usage.set_bytes(usage.bytes() + snapshot.held_bytes());
+      }
+    });
+    for (auto& [id, usage] : snapshots) *sum.add_snapshots() = std::move(usage);
+  }
+}
+
+absl::AnyInvocable<absl::Status()> PlanDeletedPage(const MasterMachine& machine,
+                                                   const v1::ListDeletedRequest& request,
+                                                   v1::ListDeletedResponse& response) {
+  const absl::string_view bucket = DeletedEntries::NameOf(request.prefix());
+  const bool any_bucket = bucket == kUnbucketed;
+  Readers readers;
+  Deletions deletions{machine.shard_count(), {}};
+  machine.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving() || (!any_bucket && !shard.deleted().HasRecords(bucket))) return;
+    const DeletedEntries::States& states = shard.deleted().states();
+    for (auto it = any_bucket ? states.begin() : states.lower_bound(bucket);
+         it != states.end() && (any_bucket || it->second.bucket() == bucket); ++it) {
+      if (it->second.deleted_revision() == 0) continue;
+      deletions.by_period[{shard.id(), it->first}] = it->second.deleted_revision();
+    }
+    readers.push_back(std::make_unique<AuxiliaryTable::Reader>(
+        shard.auxiliary(), absl::StrCat(DeletedEntries::kRecordPrefix, request.prefix())));
+  });
+  return [readers = std::move(readers), deletions = std::move(deletions), &request,
+          &response]() -> absl::Status {
+    const size_t limit = request.limit() == 0 ? kListPageMax : request.limit();
+    const std::string after = absl::StrCat(
+        DeletedEntries::kRecordPrefix,
+        VersionPosition(request.start_after(), Generation(request.after_generation())));
+    ASSIGN_OR_RETURN(const auto records, ReadLeast(readers, after, limit + 1));
+    size_t bytes = 0;
+    for (const auto& [position, value] : records) {
+      response.set_more(static_cast<size_t>(response.entries_size()) == limit ||
+                        bytes > kReplyBytesTarget);
+      if (response.more()) break;
+      RETURN_IF_ERROR(FillDeleted(position, value, deletions, *response.add_entries()));
+      bytes += response.entries().rbegin()->ByteSizeLong();
+    }
+    return absl::OkStatus();
+  };
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "protos/history.pb.h"
+#include "protos/master_service.pb.h"
+#include "services/master/metadata/master_machine.h"
+#include "services/master/metadata/objects/version_reads.h"
+
+namespace ballast::master {
+
+// Reads of a bucket's past (AsOf in protos/versions.proto). Pure. INVALID_ARGUMENT for an unknown snapshot.
+
+// As MasterMachine::FindVersion.
+absl::StatusOr<const ObjectRecord*> FindAsOf(const MasterMachine& machine, absl::string_view key,
+                                             std::optional<uint64_t> version_id,
+                                             const v1::AsOf& as_of);
+
+// As MasterMachine::PlanPrefetch, for FindAsOf. A FindAsOf that follows at once does not search again.
+void PlanPrefetchAsOf(const MasterMachine& machine, absl::string_view key, const v1::AsOf& as_of,
+                      std::vector<Prefetch>& plan);
+
+// Whether the records are in a database, and PlanPagesAsOf's reader may run on any thread.
+bool HasStoredTables(const MasterMachine& machine);
+
+// The request outlives the reader, and the reader its pages.
+PageReader PlanPagesAsOf(const MasterMachine& machine, const v1::ListObjectsRequest& request);
+
+// The reads of protos/history.proto, over all served shards, without the responses' `shards`. Pure.
+
+void ReadHistory(const MasterMachine& machine, const v1::GetHistoryRequest& request,
+                 uint64_t unix_ms, uint64_t default_window_ms, v1::GetHistoryResponse& response);
+
+// Returns the work that fills the response; DATA_LOSS if the database is damaged. With HasStoredTables it may run
+// on any thread, and otherwise before the next Apply. Request and response outlive it.
+absl::AnyInvocable<absl::Status()> PlanDeletedPage(const MasterMachine& machine,
+                                                   const v1::ListDeletedRequest& request,
+                                                   v1::ListDeletedResponse& response);
+
+}  // namespace ballast::master

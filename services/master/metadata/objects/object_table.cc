@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/metadata/objects/object_table.h"
+
+#include "absl/strings/match.h"
+#include "common/base/check.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::master {
+
+ObjectTable::ObjectTable(std::shared_ptr<ObjectDatabase> database, TableKind kind) {
+  state_->database = std::move(database);
+  state_->kind = kind;
+}
+
+ObjectTable::State::~State() {
+  if (id != 0) database->DropTable(id);
+}
+
+void ObjectTable::Adopt(StoredTable table) {
+  CHECK(database() != nullptr && id() == 0 && KindOf(table.id) == state_->kind);
+  state_->id = table.id;
+  state_->counts = std::move(table.counts);
+}
+
+void ObjectTable::Recount() {
+  if (id() == 0) return;
+  TableCounts counts;
+  CheckReadable(database()->Scan(id(), "", "", [&counts](const ObjectRecord& record) {
+    counts.Add(record, 1);
+    return true;
+  }));
+  state_->counts = std::move(counts);
+}
+
+const ObjectRecord* ObjectTable::Find(absl::string_view key) const {
+  if (size() == 0) return nullptr;
+  if (database() != nullptr) return database()->Find(id(), key);
+  const auto it = state_->objects.find(key);
+  return it == End() ? nullptr : &*it;
+}
+
+Prefetch ObjectTable::PlanPrefetch(absl::string_view key) const {
+  return database() == nullptr || size() == 0 ? nullptr : database()->PlanPrefetch(id(), key);
+}
+
+std::optional<ObjectRecord> ObjectTable::Take(absl::string_view key) {
+  Keep(key);
+  if (size() == 0) return std::nullopt;
+  std::optional<ObjectRecord> record;
+  if (database() != nullptr) {
+    record = database()->Take(id(), key);
+  } else if (auto node = state_->objects.extract(key)) {
+    record = std::move(node.value());
+  }
+  if (record.has_value()) state_->counts.Add(*record, -1);
+  return record;
+}
+
+void ObjectTable::Insert(ObjectRecord record, bool is_last) {
+  state_->counts.Add(record, 1);
+  if (database() != nullptr) {
+    if (id() == 0) state_->id = database()->CreateTable(state_->kind);
+    database()->Write(id(), record);
+  } else if (is_last) {
+    state_->objects.insert(End(), std::move(record));
+  } else {
+    state_->objects.insert(std::move(record));
+  }
+}
+
+std::optional<ObjectRecord> ObjectTable::Put(ObjectRecord record) {
+  std::optional<ObjectRecord> replaced = Take(record.position());
+  Insert(std::move(record), /*is_last=*/false);
+  return replaced;
+}
+
+void ObjectTable::Append(ObjectRecord record) {
+  Keep(record.position());
+  Insert(std::move(record), /*is_last=*/true);
+}
+
+bool ObjectTable::Erase(absl::string_view key) {
+  const std::optional<ObjectRecord> erased = Take(key);  // `key` may be a view of it
+  if (erased.has_value() && database() != nullptr) database()->Erase(id(), key);
+  return erased.has_value();
+}
+
+bool ObjectTable::SetWanted(absl::string_view key, uint32_t wanted_replicas) {
+  const ObjectRecord* const record = Find(key);
+  return record != nullptr && SetWanted(key, wanted_replicas, record->replica_source());
+}
+
+bool ObjectTable::SetWanted(absl::string_view key, uint32_t wanted_replicas, ReplicaSource source) {
+  Keep(key);
+  const ObjectRecord* const record = Find(key);
+  if (record == nullptr) return false;
+  CHECK(!record->is_inline());
+  state_->counts.Add(*record, -1);
+  // The order is by key, so what else a record says may change in its place.
+  auto& header = *reinterpret_cast<ObjectRecord::Header*>(record->block_);
+  header.wanted_replicas = static_cast<uint8_t>(wanted_replicas);
+  header.replica_source = static_cast<uint8_t>(source);
+  state_->counts.Add(*record, 1);
+  if (database() != nullptr) database()->Write(id(), *record);
+  return true;
+}
+
+TableUsage ObjectTable::UsageOf(absl::string_view bucket) const {
+  const auto it = state_->counts.usage.find(bucket);
+  return it == state_->counts.usage.end() ? TableUsage{} : it->second;
+}
+
+uint64_t ObjectTable::CountChangedBy(const DefaultReplicas& setting) const {
+  uint64_t changed = 0;
+  for (const auto& [kind, count] : state_->counts.chunked) {
+    if (setting.For(kind.first, kind.second) != kind.second) changed += count;
+  }
+  return changed;
+}
+
+absl::Status ObjectTable::State::Scan(absl::string_view prefix, absl::string_view after,
+                                      Visitor fn) const {
+  if (counts.records == 0) return absl::OkStatus();
+  if (database != nullptr) return database->Scan(id, prefix, after, fn);
+  for (auto it = Start(prefix, after); it != objects.end(); ++it) {
+    if (!absl::StartsWith(it->position(), prefix) || !fn(*it)) break;
+  }
+  return absl::OkStatus();
+}
+
+ObjectTable::Set::const_iterator ObjectTable::State::Start(absl::string_view prefix,
+                                                           absl::string_view after) const {
+  CHECK(database == nullptr);
+  return after.empty() || after < prefix ? objects.lower_bound(prefix) : objects.upper_bound(after);
+}
+
+ObjectTable::Set::const_iterator ObjectTable::Start(absl::string_view prefix,
+                                                    absl::string_view after) const {
+  return state_->Start(prefix, after);
+}
+
+ObjectTable::Set::const_iterator ObjectTable::From(absl::string_view key) const {
+  return state_->Start(key, "");
+}
+
+void ObjectTable::Keep(absl::string_view key) {
+  for (ObjectCut* const cut : state_->cuts) {
+    if (cut->snapshot_ == nullptr) cut->Keep(key, Find(key));
+  }
+}
+
+ObjectCut::ObjectCut(const ObjectTable& table) : state_(table.state_) {
+  state_->cuts.push_back(this);
+  if (state_->database != nullptr) salvages_ = state_->database->settled_salvages();
+}
+
+bool ObjectCut::outdated() const {
+  return state_->database != nullptr && state_->database->salvages() != salvages_;
+}
+
+ObjectCut::~ObjectCut() { std::erase(state_->cuts, this); }
+
+void ObjectCut::Keep(absl::string_view key, const ObjectRecord* record) {
+  if (key <= read_ || kept_.contains(key)) return;
+  constexpr size_t kNodeBytes = 96;
+  kept_bytes_ += kNodeBytes + key.size() + (record == nullptr ? 0 : record->memory_bytes());
+  if (kept_bytes_ > kKeptBytesMax && state_->id != 0) {
+    ObjectDatabase::Snapshot snapshot = state_->database->TakeSnapshot(state_->id);
+    if (snapshot.cursor->Fork() != nullptr) {
+      snapshot_ = std::make_unique<ObjectDatabase::Snapshot>(std::move(snapshot));
+      return;
+    }
+  }
+  kept_.emplace(std::string(key),
+                record == nullptr ? std::nullopt : std::optional<ObjectRecord>(record->Copy()));
+}
+
+bool ObjectCut::VisitFirstKept(ObjectTable::Visitor fn) {
+  const auto node = kept_.extract(kept_.begin());
+  read_ = node.key();
+  return !node.mapped().has_value() || fn(*node.mapped());
+}
+
+bool ObjectCut::VisitUpTo(const ObjectRecord& stored, ObjectTable::Visitor fn) {
+  while (!kept_.empty() && kept_.begin()->first <= stored.position()) {
+    if (!VisitFirstKept(fn)) return false;
+  }
+  if (stored.position() <= read_) return true;
+  read_.assign(stored.position().data(), stored.position().size());
+  return fn(stored);
+}
+
+absl::StatusOr<bool> ObjectCut::TryRead(ObjectTable::Visitor fn) {
+  bool more = true;
+  const auto visit = [&](const ObjectRecord& stored) {
+    more = VisitUpTo(stored, fn);
+    return more;
+  };
+  const std::string after = read_;
+  RETURN_IF_ERROR(snapshot_ == nullptr
+                      ? state_->Scan("", after, visit)
+                      : state_->database->Scan(state_->id, "", after, visit, snapshot_.get()));
+  while (more && !kept_.empty()) more = VisitFirstKept(fn);
+  return more;
+}
+
+bool ObjectCut::UsesLoads() const {
+  return state_->database != nullptr && (snapshot_ != nullptr || state_->counts.records > 0) &&
+         !loaded_->failed;
+}
+
+store::BlockingRead ObjectCut::PlanLoad(size_t bytes, const Encoder& encode) const {
+  if (!UsesLoads() || loaded_->last || loaded_->next < loaded_->records.size()) return nullptr;
+  // Its moment is fixed here, since changes that follow may no longer be kept.
+  return [snapshot = state_->database->TakeSnapshot(state_->id, snapshot_.get()),
+          table = state_->id, after = read_, target = loaded_, bytes,
+          encode]() -> absl::AnyInvocable<void()> {
+    Loaded loaded;
+    ObjectCodec codec;
+    const auto& cursor = snapshot.cursor;
+    cursor->Seek(RecordKey(table, after) + '\0');
+    for (size_t sum = 0; cursor->valid() && sum <= bytes; cursor->Next()) {
+      absl::StatusOr<ObjectRecord> record =
+          codec.Decode(PositionOfRecordKey(cursor->key()), KindOf(table) == TableKind::kVersions,
+                       /*is_listing=*/false, cursor->value());
+      loaded.failed = !record.ok();
+      if (loaded.failed) break;
+      sum += record->memory_bytes();
+      auto& added = loaded.records.emplace_back(*std::move(record), ImageWriter());
+      if (encode) encode(added.first, added.second);
+    }
+    loaded.failed |= !cursor->status().ok();
+    loaded.last = !cursor->valid();
+    return [target, loaded = std::move(loaded)]() mutable { *target = std::move(loaded); };
+  };
+}
+
+absl::StatusOr<bool> ObjectCut::ReadLoaded(
+    absl::FunctionRef<bool(const ObjectRecord&, const ImageWriter*)> fn) {
+  const auto plain = [&](const ObjectRecord& record) { return fn(record, nullptr); };
+  if (!UsesLoads()) return TryRead(plain);
+  for (; loaded_->next < loaded_->records.size(); ++loaded_->next) {
+    const auto& stored = loaded_->records[loaded_->next];
+    const auto visit = [&](const ObjectRecord& record) {
+      const bool encoded = &record == &stored.first && stored.second.size() > 0;
+      return fn(record, encoded ? &stored.second : nullptr);
+    };
+    if (!VisitUpTo(stored.first, visit)) return false;
+  }
+  bool more = loaded_->last;
+  while (more && !kept_.empty()) more = VisitFirstKept(plain);
+  return more;
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,380 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/rpc/master_service.h"
+
+#include <unistd.h>
+
+#include <fstream>
+#include <vector>
+
+#include "common/base/printable.h"
+#include "common/env/clock.h"
+#include "common/env/files/device_id.h"
+#include "common/types/objects/key.h"
+#include "services/master/leader/objects/batch_call.h"
+#include "services/master/leader/objects/object_reads.h"
+#include "services/master/leader/proposer.h"
+#include "services/master/metadata/history/as_of_reads.h"
+#include "services/master/metadata/requests.h"
+#include "services/master/rpc/damage_report.h"
+#include "services/master/rpc/master_service_calls.h"
+#include "services/master/rpc/reserved_access.h"
+
+// What all calls share, sessions, batches, reads and status. Writes: master_service_writes.cc;
+// repair, rebalancing and moves: master_service_maintenance.cc.
+
+namespace ballast::master {
+namespace {
+
+// Resident memory of this process; 0 where it cannot be told.
+uint64_t ResidentBytes() {
+  std::ifstream statm("/proc/self/statm");
+  uint64_t total_pages = 0;
+  uint64_t resident_pages = 0;
+  statm >> total_pages >> resident_pages;
+  return resident_pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+}  // namespace
+
+MasterService::MasterService(Member& member, PlacementView& view, Clock& clock,
+                             MasterServiceFacts facts)
+    : member_(member),
+      clock_(clock),
+      machine_(member.machine()),
+      proposer_(member.proposer()),
+      view_(view),
+      node_storage_(std::move(facts.node_storage)),
+      run_read_(std::move(facts.run_read)),
+      on_damage_(std::move(facts.on_damage)),
+      rpcs_(member.executor(),
+            {"the master", std::move(facts.cluster_id), std::move(facts.addresses), facts.node,
+             facts.device_id},
+            [this] { return proposer_.log(); }) {}
+
+void MasterService::SetSettings(const v1::Settings& settings) {
+  absl::MutexLock lock(&mu_);
+  settings_ = settings;
+  settings_->clear_protections();  // every request copies the rest
+}
+
+absl::Status MasterService::CheckSettingsKnown() const {
+  absl::MutexLock lock(&mu_);
+  return settings_.has_value()
+             ? absl::OkStatus()
+             : NotReadyError("the cluster's settings have not come from shardctl yet",
+                             absl::Milliseconds(500));
+}
+
+v1::Settings MasterService::settings() const {
+  absl::MutexLock lock(&mu_);
+  return settings_.value_or(DefaultSettings());
+}
+
+CommandContext MasterService::ContextNow() const {
+  const v1::Settings settings = this->settings();
+  CommandContext context;
+  context.wall_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow()));
+  context.grace_ms = settings.grace_ms();
+  context.draft_expiry_ms = settings.draft_expiry_ms();
+  return context;
+}
+
+absl::Status MasterService::CheckLeading() const {
+  if (proposer_.leading()) return absl::OkStatus();
+  if (proposer_.log() == nullptr || proposer_.log()->state().role == ReplicatedLog::Role::kLeader) {
+    return rpcs_.NotServing();
+  }
+  return NotLeaderError(rpcs_.LeaderAddress());
+}
+
+void MasterService::ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Prefetch()> plan) {
+  auto then = [this, plan = std::move(plan)](UnaryAnswer behind) mutable {
+    if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
+    Prefetch work = plan();
+    if (!work) return behind.Finish(absl::OkStatus());
+    auto run = [this, work = std::move(work), behind = std::move(behind),
+                recoveries = machine_.recoveries()]() mutable {
+      const absl::Status status = work();
+      status.ok() ? behind.Finish(status) : FailRead(std::move(behind), status, recoveries);
+    };
+    if (!run_read_ || !HasStoredTables(machine_)) return run();
+    run_read_(std::move(run));
+  };
+  rpcs_.BehindBarrier(std::move(answer), std::move(then));
+}
+
+void MasterService::RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,
+                                absl::AnyInvocable<void(UnaryAnswer)> work) {
+  run_read_([this, plan = std::move(plan), answer = std::move(answer), work = std::move(work),
+             recoveries = machine_.recoveries()]() mutable {
+    for (Prefetch& prefetch : plan) {
+      if (const absl::Status status = prefetch(); !status.ok()) {
+        return FailRead(std::move(answer), status, recoveries);
+      }
+    }
+    member_.executor().Post([this, answer = std::move(answer), work = std::move(work)]() mutable {
+      const absl::Status leading = CheckLeading();
+      leading.ok() ? work(std::move(answer)) : answer.Finish(leading);
+    });
+  });
+}
+
+void MasterService::CountLoad(uint64_t weight) {
+  if (weight > 0 && member_.leader() != nullptr) leader().bundles.OnClientRequest(weight);
+}
+
+void MasterService::FailRead(UnaryAnswer answer, const absl::Status& status, uint64_t recoveries) {
+  if (!absl::IsDataLoss(status) || !on_damage_) return answer.Finish(status);
+  member_.executor().Post([this, status, recoveries, answer = std::move(answer)]() mutable {
+    const bool handed_over = on_damage_(status);
+    const bool repaired = machine_.HasRecoveredSince(recoveries);
+    ForgetRepairedDamage();
+    if (!repaired) {
+      damage_.Update(status);
+      damage_recoveries_ = machine_.recoveries();
+    }
+    answer.Finish(handed_over || repaired ? NotReadyError(status.message(), absl::Milliseconds(100))
+                                          : status);
+  });
+}
+
+void MasterService::ForgetRepairedDamage() {
+  if (machine_.HasRecoveredSince(damage_recoveries_)) damage_ = absl::OkStatus();
+}
+
+// --- sessions ------------------------------------------------------------------------------------
+
+grpc::ServerUnaryReactor* MasterService::OpenSessions(Context* context,
+                                                      const v1::OpenSessionsRequest* request,
+                                                      v1::OpenSessionsResponse* response) {
+  const auto work = [this, request, response](UnaryAnswer answer) {
+    std::vector<mlog::Command> commands;
+    for (uint32_t shard : request->shards()) {
+      if (const auto serving = machine_.Serving(ShardId(shard)); !serving.ok()) {
+        answer.Finish(serving.status());
+        return;
+      }
+      commands.emplace_back().set_shard(shard);
+      commands.back().mutable_open_session();
+    }
+    ProposeAll(
+        proposer_, std::move(commands),
+        [this, response, answer = std::move(answer)](const ProposedResults& results) mutable {
+          absl::Status status;
+          for (const absl::StatusOr<mlog::Result>& result : results) {
+            status.Update(result.ok() ? ToStatus(*result) : rpcs_.WithHint(result.status()));
+            response->add_session_ids(result.ok() ? result->session_id() : 0);
+          }
+          answer.Finish(status);
+        });
+  };
+  return AsLeader(context, Check(*request, machine_.shard_count()), work);
+}
+
+grpc::ServerUnaryReactor* MasterService::CloseSessions(Context* context,
+                                                       const v1::CloseSessionsRequest* request,
+                                                       v1::CloseSessionsResponse*) {
+  const auto work = [this, request](UnaryAnswer answer) {
+    std::vector<mlog::Command> commands;
+    for (uint64_t id : request->session_ids()) {
+      if (!machine_.Serving(ShardOfId(id)).ok()) continue;
+      commands.emplace_back().set_shard(ShardOfId(id).value());
+      commands.back().mutable_close_session()->set_session_id(id);
+    }
+    ProposeAll(proposer_, std::move(commands),
+               [this, answer = std::move(answer)](const ProposedResults& results) mutable {
+                 absl::Status status;
+                 for (const absl::StatusOr<mlog::Result>& result : results) {
+                   status.Update(rpcs_.WithHint(result.status()));
+                 }
+                 answer.Finish(status);
+               });
+  };
+  return AsLeader(context, Check(*request), work);
+}
+
+// --- batches -------------------------------------------------------------------------------------
+
+grpc::ServerUnaryReactor* MasterService::Batch(Context* context, const v1::BatchRequest* request,
+                                               v1::BatchResponse* response) {
+  absl::Status checked = CheckSettingsKnown();
+  if (checked.ok()) checked = Check(*request, machine_.shard_count(), settings());
+  checked.Update(CheckMayRun(*context, *request));
+  std::vector<mlog::Command> commands;
+  if (checked.ok()) {
+    const CommandContext now = ContextNow();
+    const v1::Settings settings = this->settings();
+    for (const v1::BatchRequest::Operation& one : request->operations()) {
+      commands.push_back(ToCommand(one, machine_.shard_count(), settings, now));
+    }
+  }
+  return AsLeader(
+      context, checked,
+      [this, request, response, commands = std::move(commands)](UnaryAnswer answer) mutable {
+        std::vector<Prefetch> plan;
+        PlanPrefetch(machine_, *request, plan);
+        uint64_t weight = 0;  // a read has an empty command
+        for (const mlog::Command& command : commands) {
+          PlanPrefetch(machine_, command, plan);
+          weight += RequestWeight(command);
+        }
+        CountLoad(weight);
+        AfterPrefetch(
+            std::move(plan), std::move(answer),
+            [this, request, response, commands = std::move(commands)](UnaryAnswer loaded) mutable {
+              const auto spares = [this] { return member_.leader() ? &leader().spares : nullptr; };
+              RunBatch({&machine_, &view_, &proposer_, spares}, *request, std::move(commands),
+                       *response, [this, response, loaded = std::move(loaded)]() mutable {
+                         for (const auto& outcome : response->outcomes())
+                           CountLoad(RequestWeight(outcome.get_object()) - 1);
+                         loaded.Finish(absl::OkStatus());
+                       });
+            });
+      });
+}
+
+// --- reads ---------------------------------------------------------------------------------------
+
+grpc::ServerUnaryReactor* MasterService::StatObject(Context* context,
+                                                    const v1::StatObjectRequest* request,
+                                                    v1::StatObjectResponse* response) {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->key()));
+  return ReadKeyAsLeader(
+      context, checked, [this, request](auto& plan) { PlanReadPrefetch(machine_, *request, plan); },
+      [this, request, response] {
+        CountLoad(IsReservedKey(request->key()) ? 0 : 1);
+        return ReadInfo(machine_, *request, *response);
+      });
+}
+
+grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
+                                                   const v1::GetObjectRequest* request,
+                                                   v1::GetObjectResponse* response) {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->key()));
+  return ReadKeyAsLeader(
+      context, checked, [this, request](auto& plan) { PlanReadPrefetch(machine_, *request, plan); },
+      [this, request, response] {
+        absl::Status read = ReadObject(machine_, view_, *request, *response);
+        CountLoad(IsReservedKey(request->key()) ? 0 : RequestWeight(*response));
+        return read;
+      });
+}
+
+grpc::ServerUnaryReactor* MasterService::GetChunks(Context* context,
+                                                   const v1::GetChunksRequest* request,
+                                                   v1::GetChunksResponse* response) {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->key()));
+  return ReadKeyAsLeader(
+      context, checked,
+      [this, request](auto& plan) { machine_.PlanPrefetch(request->key(), 0, plan); },
+      [this, request, response] { return ReadChunks(machine_, view_, *request, *response); });
+}
+
+grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,
+                                                     const v1::ListObjectsRequest* request,
+                                                     v1::ListObjectsResponse* response) {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->prefix()));
+  const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
+  return AsLeader(context, checked, [this, request, response, hidden](UnaryAnswer answer) {
+    CountLoad(ListingWeight(request->prefix()));
+    ScanBehindBarrier(std::move(answer), [=, this] {
+      if (request->has_as_of()) return PlanListAsOf(machine_, *request, *response);
+      Prefetch work = run_read_ ? PlanList(machine_, *request, *response, hidden) : nullptr;
+      if (!work) ReadList(machine_, *request, *response, hidden);
+      return work;
+    });
+  });
+}
+
+// --- chunk servers and status --------------------------------------------------------------------
+
+grpc::ServerUnaryReactor* MasterService::ReportBadReplica(
+    Context* context, const v1::ReportBadReplicaRequest* request, v1::ReportBadReplicaResponse*) {
+  return AskLeader(context, absl::OkStatus(), [this, request] {
+    view_.ReportBadReplica(ChunkHandle(request->handle()), request->server_id());
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* MasterService::ListServers(Context* context,
+                                                     const v1::ListServersRequest* request,
+                                                     v1::ListServersResponse* response) {
+  return AskLeader(context, absl::OkStatus(), [this, request, response] {
+    for (v1::ServerStatus& server : leader().report.Servers()) {
+      if (request->with_removed() || server.admin_state() != v1::SERVER_STATE_REMOVED) {
+        *response->add_servers() = std::move(server);
+      }
+    }
+    return absl::OkStatus();
+  });
+}
+
+v1::NodeStorageStatus MasterService::DescribeNodeStorage() const {
+  using Disk = v1::NodeStorageStatus::Disk;
+  NodeStorage storage = node_storage_();
+  if (const auto lost = ReportOf(machine_.FindLostObjects())) storage.reports.push_back(*lost);
+  v1::NodeStorageStatus status;
+  status.set_metadata_copies_wanted(storage.metadata_copies_wanted);
+  status.set_backup_problem(PrintableText(storage.backup_problem));
+  status.mutable_unreachable()->Assign(storage.unreachable.begin(), storage.unreachable.end());
+  for (const NodeReport& report : storage.reports) {
+    v1::NodeStorageStatus::Report& out = *status.add_reports();
+    out.set_code(report.code);
+    out.set_severity(report.severity);
+    out.set_text(PrintableText(report.text));
+    out.set_remedy(PrintableText(report.remedy));
+    out.set_command(PrintableText(report.command));
+  }
+  for (const NodeDisk& disk : storage.disks) {
+    Disk& out = *status.add_disks();
+    out.set_path(IsValidUtf8(disk.path) ? disk.path : PrintableText(disk.path));
+    out.set_server_id(disk.server_id);
+    out.set_metadata_bytes(disk.metadata_bytes);
+    for (const std::string& lack : disk.lacks) out.add_lacks(PrintableText(lack));
+    out.set_device_id(DeviceId(disk.device, disk.path));
+    out.set_metadata(disk.metadata == NodeDisk::Metadata::kCurrent   ? Disk::METADATA_CURRENT
+                     : disk.metadata == NodeDisk::Metadata::kSyncing ? Disk::METADATA_SYNCING
+                                                                     : Disk::METADATA_NONE);
+    out.set_problem(PrintableText(disk.problem));
+  }
+  return status;
+}
+
+grpc::ServerUnaryReactor* MasterService::GetGroupStatus(Context* context,
+                                                        const v1::GetGroupStatusRequest*,
+                                                        v1::GetGroupStatusResponse* response) {
+  return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
+                     [this, response](UnaryAnswer answer) {
+                       // Until there is a log, the machine may be in the hands of its recovery.
+                       if (!rpcs_.DescribeMember(*response)) {
+                         answer.Finish(CheckLeading());
+                         return;
+                       }
+                       response->set_group_id(machine_.group().value());
+                       response->set_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
+                       response->set_is_leader(proposer_.leading());
+                       response->set_config_version(machine_.config_version().value());
+                       const MasterMachine::Counts counts = machine_.Count();
+                       response->set_shard_count(static_cast<uint32_t>(counts.shards));
+                       response->set_object_count(counts.objects);
+                       response->set_chunk_count(counts.chunks);
+                       response->set_draft_count(counts.drafts);
+                       response->set_doomed_count(counts.doomed);
+                       response->set_session_count(counts.sessions);
+                       response->set_resident_bytes(ResidentBytes());
+                       if (node_storage_) *response->mutable_node_storage() = DescribeNodeStorage();
+                       if (member_.leader() != nullptr) {
+                         const LocationPlanner::Health& health = leader().locations.health();
+                         response->set_chunks_without_live_replica(health.without_live_replica);
+                         response->set_chunks_below_wanted(health.below_wanted);
+                         response->set_shards_unsettled(leader().fleet.CountUnsettled());
+                       }
+                       answer.Finish(absl::OkStatus());
+                     });
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <utility>
+
+#include "common/rpc/server/direct_call.h"
+#include "common/rpc/server/grpc_server.h"
+#include "common/types/error.h"
+#include "services/master/leader/objects/batch_call.h"
+#include "services/master/leader/objects/prefetch_plan.h"
+#include "services/master/leader/objects/write_replies.h"
+#include "services/master/maintenance/request_weight.h"
+#include "services/master/metadata/objects/encryption_rules.h"
+#include "services/master/rpc/master_service.h"
+
+// The ways a call of MasterService goes, for the files that hold its methods.
+
+namespace ballast::master {
+
+template <typename Work>
+grpc::ServerUnaryReactor* MasterService::AsLeader(Context* context, const absl::Status& checked,
+                                                  Work work) {
+  // What is malformed is so everywhere; that it is not ready is for a leader to say.
+  const bool malformed = ReasonOf(checked) != v1::REASON_NOT_READY;
+  return rpcs_.Start(context, malformed ? checked : absl::OkStatus(),
+                     MakeError(v1::REASON_OUTCOME_UNKNOWN, "the master is stopping"),
+                     [this, checked, work = std::move(work)](UnaryAnswer answer) mutable {
+                       absl::Status status = CheckLeading();
+                       status.Update(checked);
+                       if (status.ok()) {
+                         work(std::move(answer));
+                       } else {
+                         answer.Finish(status);
+                       }
+                     });
+}
+
+template <typename Ask>
+grpc::ServerUnaryReactor* MasterService::AskLeader(Context* context, const absl::Status& checked,
+                                                   Ask ask) {
+  return AsLeader(context, checked,
+                  [ask = std::move(ask)](UnaryAnswer answer) mutable { answer.Finish(ask()); });
+}
+
+template <typename Read>
+void MasterService::ReadBehindBarrier(UnaryAnswer answer, Read read) {
+  rpcs_.BehindBarrier(std::move(answer),
+                      [this, read = std::move(read)](UnaryAnswer behind) mutable {
+                        const absl::Status leading = CheckLeading();
+                        behind.Finish(leading.ok() ? read() : leading);
+                      });
+}
+
+template <typename Read>
+grpc::ServerUnaryReactor* MasterService::ReadAsLeader(Context* context, const absl::Status& checked,
+                                                      Read read) {
+  return AsLeader(context, checked, [this, read = std::move(read)](UnaryAnswer answer) mutable {
+    ReadBehindBarrier(std::move(answer), std::move(read));
+  });
+}
+
+template <typename Work>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, which 14 does not see here
+void MasterService::AfterPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer, Work work) {
+  if (plan.empty() || !run_read_) {
+    work(std::move(answer));
+  } else {
+    RunPrefetch(std::move(plan), std::move(answer), std::move(work));
+  }
+}
+
+// The plan is made behind the barrier, so that a read finds what it has cached before any other call runs.
+template <typename Plan, typename Read>
+grpc::ServerUnaryReactor* MasterService::ReadKeyAsLeader(Context* context,
+                                                         const absl::Status& checked, Plan plan,
+                                                         Read read) {
+  return AsLeader(context, checked, [this, plan, read](UnaryAnswer answer) {
+    rpcs_.BehindBarrier(std::move(answer), [this, plan, read](UnaryAnswer behind) {
+      if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
+      std::vector<Prefetch> loads;
+      plan(loads);
+      AfterPrefetch(std::move(loads), std::move(behind),
+                    [read](UnaryAnswer loaded) { loaded.Finish(read()); });
+    });
+  });
+}
+
+template <typename Fill>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, which 14 does not see here
+void MasterService::Propose(mlog::Command command, UnaryAnswer answer, Fill fill) {
+  // A shard that is served elsewhere is told without troubling the log; the machine checks again.
+  const auto shard = machine_.Serving(ShardId(command.shard()));
+  if (absl::Status allowed =
+          shard.ok() ? CheckEncryptsBeforeLogging(**shard, command) : shard.status();
+      !allowed.ok()) {
+    answer.Finish(allowed);
+    return;
+  }
+  FollowBucket(view_.policy(), command);
+  if (absl::Status there = CheckReplicas(machine_, view_, command); !there.ok()) {
+    answer.Finish(there);
+    return;
+  }
+  CountLoad(RequestWeight(command));
+  if (member_.leader() != nullptr) leader().spares.OnProposing(command);
+  proposer_.Propose(std::move(command), [this, answer = std::move(answer), fill = std::move(fill)](
+                                            absl::StatusOr<mlog::Result> result) mutable {
+    if (!result.ok()) {
+      answer.Finish(rpcs_.WithHint(result.status()));
+      return;
+    }
+    absl::Status status = ToStatus(*result);
+    answer.Finish(status.ok() ? fill(*result) : status);
+  });
+}
+
+template <typename MakeCommand, typename Fill>
+grpc::ServerUnaryReactor* MasterService::Mutate(Context* context, const absl::Status& checked,
+                                                MakeCommand make_command, Fill fill) {
+  mlog::Command command;
+  if (checked.ok()) command = make_command();
+  return AsLeader(
+      context, checked,
+      [this, command = std::move(command), fill = std::move(fill)](UnaryAnswer answer) mutable {
+        std::vector<Prefetch> plan;
+        PlanPrefetch(machine_, command, plan);
+        AfterPrefetch(std::move(plan), std::move(answer),
+                      [this, command = std::move(command),
+                       fill = std::move(fill)](UnaryAnswer loaded) mutable {
+                        Propose(std::move(command), std::move(loaded), std::move(fill));
+                      });
+      });
+}
+
+}  // namespace ballast::master
