@@ -22,8 +22,8 @@ add_subdirectory(minio_admin)
 
 # Under sanitizers, optimising these takes longer than all their tests do without it.
 if(BALLAST_SANITIZE AND NOT BALLAST_FUZZ)
-  foreach(library client_cli client_logic common_cli common_raft_driver gateway_backend_core gateway_front
-                  gateway_json_core s3_documents s3_http)
+  foreach(library admin_logic ballast_logic catalog_logic client_logic common_cli common_raft_driver gateway_logic
+      s3_logic)
     target_compile_options(${library} PRIVATE -O0)
   endforeach()
 endif()
