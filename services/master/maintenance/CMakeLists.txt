@@ -1,7 +1,7 @@
 # Pure: what is to be copied, moved, trimmed and deleted, decided from what the fleet reports.
 ballast_library(master_maintenance
   SOURCES
-    command_ledger.cc location_planner.cc reclaimable_space.cc
+    command_ledger.cc location_planner.cc reclaimable_space.cc shard_cursor.cc
     balance/balance_goal.cc balance/copyset_planner.cc balance/evacuation.cc balance/rebalance_episode.cc
     balance/removal_check.cc
     erasure/bundle_finder.cc erasure/bundle_planner.cc erasure/conversion.cc erasure/stripe_search.cc

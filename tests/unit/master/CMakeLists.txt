@@ -20,7 +20,7 @@ ballast_test(master_maintenance_test LABEL unit FAST_HEAP
     maintenance/balance_goal_test.cc maintenance/utilisation_test.cc
     maintenance/copy_lanes_test.cc maintenance/copy_scheduler_random_test.cc
     maintenance/loss_breaker_test.cc maintenance/move_chooser_test.cc
-    maintenance/rebalance_episode_test.cc
+    maintenance/rebalance_episode_test.cc maintenance/shard_cursor_test.cc
   ALONE maintenance/command_ledger_test.cc maintenance/copy_scheduler_test.cc maintenance/planners_test.cc
         maintenance/repair_planner_test.cc maintenance/repair_queue_test.cc
         maintenance/trim_planner_test.cc

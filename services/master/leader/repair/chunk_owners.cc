@@ -19,8 +19,9 @@ ChunkOwnerSearch::ChunkOwnerSearch(const std::set<ChunkHandle>& handles) {
   for (const ChunkHandle handle : handles) wanted_[handle.shard()].insert(handle.sequence());
 }
 
-void ChunkOwnerSearch::Visit(const Shard& shard, const ObjectRecord& object) {
+size_t ChunkOwnerSearch::Visit(const Shard& shard, const ObjectRecord& object) {
   std::set<uint64_t>& wanted = wanted_.begin()->second;
+  if (wanted.empty()) return ShardCursor::kUnfinished;
   const auto claim = [&](uint64_t sequence) {
     if (wanted.erase(sequence) == 0) return;
     owners_[ChunkHandle(shard.id(), sequence)] = {std::string(object.key()), PublicIdOf(object)};
@@ -34,29 +35,27 @@ void ChunkOwnerSearch::Visit(const Shard& shard, const ObjectRecord& object) {
       if (!pieces.bundle.has_value() || !pieces.bundle->IsLiveMember(i)) claim(pieces.piece(i));
     }
   });
-  visits_ += 1 + object.chunk_count();
+  const size_t cost = 1 + object.chunk_count();
+  visits_ += cost;
+  return cost;
 }
 
 bool ChunkOwnerSearch::Step(const MasterMachine& machine, uint64_t visits_max) {
   const uint64_t until = std::min(visits_ + visits_max, kVisitsMax);
   while (!wanted_.empty()) {
-    const ShardId id = wanted_.begin()->first;
-    const std::set<uint64_t>& wanted = wanted_.begin()->second;
+    const auto& [id, wanted] = *wanted_.begin();
     const Shard* const shard = id.value() < machine.shard_count() ? machine.FindShard(id) : nullptr;
-    if (shard != nullptr && shard->owned() && !wanted.empty()) {
-      const ObjectTable& table = in_versions_ ? shard->versions().records() : shard->objects();
-      const auto visit = [&](const ObjectRecord& object) {
-        Visit(*shard, object);
-        after_ = std::string(object.position());
-        return !wanted.empty() && visits_ < until;
-      };
-      // A damaged database only leaves chunks without a name; `status` reports the damage.
-      if (!table.all_inline()) table.TryScan("", std::string(after_), visit).IgnoreError();
-      if (visits_ >= until) return visits_ < kVisitsMax;
+    if (shard == nullptr || !shard->owned() || wanted.empty() ||
+        cursor_.table() == ShardCursor::Table::kDeleted) {
+      wanted_.erase(wanted_.begin());
+      cursor_ = {};
+      continue;
     }
-    after_.clear();
-    if (in_versions_) wanted_.erase(wanted_.begin());
-    in_versions_ = !in_versions_;
+    if (visits_ >= until) return visits_ < kVisitsMax;
+    size_t visits_left = until - visits_;
+    const auto visit = [&](const ObjectRecord& object) { return Visit(*shard, object); };
+    // A damaged database only leaves chunks without a name; `status` reports the damage.
+    cursor_.Step(*shard, visits_left, visit, [](const DoomedEntry&) { return 1; }).IgnoreError();
   }
   return false;
 }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/types/ids.h"
+#include "services/master/maintenance/shard_cursor.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -33,11 +34,11 @@ class ChunkOwnerSearch {
   const ChunkOwners& owners() const { return owners_; }
 
  private:
-  void Visit(const Shard& shard, const ObjectRecord& object);
+  // Returns its cost for the cursor.
+  size_t Visit(const Shard& shard, const ObjectRecord& object);
 
   std::map<ShardId, std::set<uint64_t>> wanted_;  // the first is being scanned
-  bool in_versions_ = false;
-  std::string after_;  // the last position visited in that table
+  ShardCursor cursor_;
   uint64_t visits_ = 0;
   ChunkOwners owners_;
 };

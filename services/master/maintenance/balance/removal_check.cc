@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -112,67 +113,47 @@ size_t RemovalCheck::LookAtKept(const Scene& scene, const Runs& chunks) {
   return CountOf(chunks);
 }
 
-RemovalCheck::Outcome RemovalCheck::LookAtParts(const Scene& scene, size_t& visits_left) {
+bool RemovalCheck::LookAtParts(const Scene& scene, size_t& visits_left) {
   while (const Draft* const draft = scene.shard.drafts().After(at_.after_draft)) {
-    if (visits_left == 0) return Outcome::kPaused;
+    if (visits_left == 0) return false;
     at_.after_draft = draft->id;
     // An unfinished write cannot be committed if its chunks have too few copies.
     const size_t chunks = draft->finished() ? LookAtKept(scene, draft->PrefixRuns()) : 0;
     visits_left -= std::clamp<size_t>(chunks, 1, visits_left);
   }
-  return Outcome::kFinished;
+  return true;
 }
 
-RemovalCheck::Outcome RemovalCheck::LookAtObjects(const Scene& scene, const ObjectTable& table,
-                                                  size_t& visits_left) {
-  bool paused = false;
-  const auto visit = [&](const ObjectRecord& object) {
-    if (object.generation() != at_.generation) {
-      at_.generation = object.generation();
-      at_.chunk = 0;
-      at_.lost = false;
-    }
-    paused = visits_left == 0;
-    if (paused) {
-      return false;
-    }
-    const uint64_t chunks = object.chunk_count();
-    const uint64_t count = std::min<uint64_t>(visits_left, chunks - at_.chunk);
-    ForEachInRuns(object.chunks(), at_.chunk, count, [&](uint64_t, uint64_t chunk) {
-      Look(StatusOf(scene.shard, scene.view, scene.reports, chunk), object);
-    });
-    at_.chunk += count;
-    visits_left -= std::max<uint64_t>(count, 1);
-    paused = at_.chunk < chunks;
-    if (!paused) {
-      at_.after = std::string(object.position());
-    }
-    return !paused;
-  };
-  const bool intact = table.all_inline() || table.TryScan("", std::string(at_.after), visit).ok();
-  if (paused) return Outcome::kPaused;
-  return intact ? Outcome::kFinished : Outcome::kDamaged;
-}
-
-RemovalCheck::Outcome RemovalCheck::Continue(const Scene& scene, size_t& visits_left) {
-  switch (at_.phase) {
-    case Phase::kParts:
-      return LookAtParts(scene, visits_left);
-    case Phase::kObjects:
-      return LookAtObjects(scene, scene.shard.objects(), visits_left);
-    case Phase::kVersions:
-      return LookAtObjects(scene, scene.shard.versions().records(), visits_left);
-    case Phase::kDeleted:
-      if (scene.shard.doomed().WalkRestorable(
-              at_.next_deleted, visits_left,
-              [&](const DoomedEntry& entry) { return LookAtKept(scene, entry.chunks); })) {
-        return Outcome::kPaused;
-      }
-      break;
-    case Phase::kDone:
-      break;
+size_t RemovalCheck::LookAtObject(const Scene& scene, const ObjectRecord& object,
+                                  size_t visits_left) {
+  if (object.generation() != at_.generation) {
+    at_.generation = object.generation();
+    at_.chunk = 0;
+    at_.lost = false;
   }
-  return Outcome::kFinished;
+  const uint64_t count = std::min<uint64_t>(visits_left, object.chunk_count() - at_.chunk);
+  ForEachInRuns(object.chunks(), at_.chunk, count, [&](uint64_t, uint64_t chunk) {
+    Look(StatusOf(scene.shard, scene.view, scene.reports, chunk), object);
+  });
+  at_.chunk += count;
+  return at_.chunk < object.chunk_count() ? ShardCursor::kUnfinished : count;
+}
+
+bool RemovalCheck::LookAtEntries(const Scene& scene, size_t& visits_left) {
+  const auto visit_object = [&](const ObjectRecord& object) {
+    return LookAtObject(scene, object, visits_left);
+  };
+  const auto visit_deleted = [&](const DoomedEntry& entry) {
+    return entry.restorable() ? LookAtKept(scene, entry.chunks) : 1;
+  };
+  while (!at_.entries.done()) {
+    if (visits_left == 0) return false;
+    if (!at_.entries.Step(scene.shard, visits_left, visit_object, visit_deleted).ok()) {
+      result_.set_shards_unsettled(result_.shards_unsettled() + 1);
+      break;
+    }
+  }
+  return true;
 }
 
 bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
@@ -193,16 +174,9 @@ bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
       result_.set_shards_unsettled(result_.shards_unsettled() + 1);
       continue;
     }
-    for (; at_.phase < Phase::kDone;
-         at_.phase = static_cast<Phase>(static_cast<int>(at_.phase) + 1)) {
-      const Outcome outcome = Continue({*shard, view, *known, staying}, visits_max);
-      if (outcome == Outcome::kPaused) return true;
-      if (outcome == Outcome::kDamaged) {
-        result_.set_shards_unsettled(result_.shards_unsettled() + 1);
-        break;
-      }
-      at_.after.clear();
-    }
+    const Scene scene{*shard, view, *known, staying};
+    at_.parts_done = at_.parts_done || LookAtParts(scene, visits_max);
+    if (!at_.parts_done || !LookAtEntries(scene, visits_max)) return true;
   }
   return false;
 }

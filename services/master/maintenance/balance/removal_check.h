@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <set>
-#include <string>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
@@ -12,6 +11,7 @@
 #include "protos/master_service.pb.h"
 #include "services/master/fleet/cluster_view.h"
 #include "services/master/fleet/replica_status.h"
+#include "services/master/maintenance/shard_cursor.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -36,9 +36,6 @@ class RemovalCheck {
   const v1::CheckRemovalResponse& result() const { return result_; }
 
  private:
-  // In the order in which chunks change their owners, so that none escapes.
-  enum class Phase { kParts, kObjects, kVersions, kDeleted, kDone };
-  enum class Outcome { kFinished, kPaused, kDamaged };
   // What a step sees of one shard.
   struct Scene {
     const Shard& shard;
@@ -46,22 +43,22 @@ class RemovalCheck {
     const ShardReports& reports;
     int staying = 0;  // servers
   };
-  // Where it continues in a shard.
+  // Where it continues in a shard. Parts come first, since their chunks pass to objects.
   struct Position {
-    Phase phase = Phase::kParts;
+    bool parts_done = false;
     DraftId after_draft;
-    // Behind the last object that was looked at whole, and of the next one so far.
-    std::string after;
+    ShardCursor entries;
+    // Of the object that was looked at last.
     Generation generation;
-    uint64_t chunk = 0;
-    bool lost = false;  // that object has a lost chunk
-    DoomedList::Position next_deleted;
+    uint64_t chunk = 0;  // the next
+    bool lost = false;   // it has a lost chunk
   };
 
-  // These three continue the phase.
-  Outcome Continue(const Scene& scene, size_t& visits_left);
-  Outcome LookAtParts(const Scene& scene, size_t& visits_left);
-  Outcome LookAtObjects(const Scene& scene, const ObjectTable& table, size_t& visits_left);
+  // These two return false if the visits ran out before the end.
+  bool LookAtParts(const Scene& scene, size_t& visits_left);
+  bool LookAtEntries(const Scene& scene, size_t& visits_left);
+  // Returns its cost for the cursor.
+  size_t LookAtObject(const Scene& scene, const ObjectRecord& object, size_t visits_left);
   void Look(const ChunkStatus& chunk, const ObjectRecord& object);
   // Returns the number of chunks.
   size_t LookAtKept(const Scene& scene, const Runs& chunks);

@@ -124,12 +124,10 @@ bool BundleFinder::Step(const World& world, size_t visits_max) {
       break;
     } else if (scan_->uniform && !HasUniformProtection(world.policy, *shard)) {
       scan_ = Position{shard->id()};
-    } else if (scan_->table == Table::kChunks) {
+    } else if (scan_->entries.done()) {
       ScanChunks(world, *shard, visits_left);
-    } else if (scan_->table == Table::kDeleted) {
-      ScanDeleted(world, *shard, visits_left);
     } else {
-      ScanObjects(world, *shard, visits_left);
+      ScanEntries(world, *shard, visits_left);
     }
   }
   return visits_left == 0 || !bundles_.empty() || !objects_.empty();
@@ -156,7 +154,7 @@ void BundleFinder::BeginScan(const World& world) {
   const Shard* const shard = ShardToBundle(world, scan_->shard);
   if (shard == nullptr || !HasUniformProtection(world.policy, *shard)) return;
   scan_->uniform = true;
-  scan_->table = Table::kDeleted;
+  scan_->entries = ShardCursor(ShardCursor::Table::kDeleted);
   // What is written from now on is noted at its commit.
   scan_->end_sequence = shard->allocated_mark() + 1;
   shard->drafts().ForEach([&](const Draft& draft) {
@@ -165,36 +163,21 @@ void BundleFinder::BeginScan(const World& world) {
   });
 }
 
-void BundleFinder::ScanObjects(const World& world, const Shard& shard, size_t& visits_left) {
-  const bool in_versions = scan_->table == Table::kVersions;
-  const ObjectTable& table = in_versions ? shard.versions().records() : shard.objects();
-  const auto visit = [&](const ObjectRecord& object) {
+void BundleFinder::ScanEntries(const World& world, const Shard& shard, size_t& visits_left) {
+  const auto visit_object = [&](const ObjectRecord& object) {
     if (!object.chunks().empty()) AddSmallChunks(world, shard, object, SteadyTime());
-    visits_left -= std::min<size_t>(visits_left, 1 + object.chunk_count());
-    if (visits_left == 0) scan_->after = std::string(object.position());
-    return visits_left > 0;
+    return 1 + object.chunk_count();
   };
-  // What is behind damage in the database stays as it is.
-  if (!table.all_inline()) table.TryScan("", std::string(scan_->after), visit).IgnoreError();
-  if (visits_left == 0) return;
-  scan_->after.clear();
-  scan_->table = in_versions ? Table::kDeleted : Table::kVersions;
-}
-
-void BundleFinder::ScanDeleted(const World& world, const Shard& shard, size_t& visits_left) {
-  const DoomedList::Entries& entries = shard.doomed().entries();
-  for (auto it = entries.lower_bound(scan_->next_deleted); it != entries.end(); ++it) {
-    scan_->next_deleted = it->first;
-    if (visits_left == 0) return;
-    const DoomedEntry& entry = it->second;
+  const auto visit_deleted = [&](const DoomedEntry& entry) {
     AddDeletedMembers(world, shard, entry);
     if (scan_->uniform) {
       ForEachSmallChunk(shard, entry.chunks,
                         [&](uint64_t sequence) { scan_->excluded.insert(sequence); });
     }
-    visits_left -= std::min<size_t>(visits_left, CountOf(entry.chunks));
-  }
-  scan_->table = Table::kChunks;
+    return CountOf(entry.chunks);
+  };
+  // What is behind damage in the database stays as it is.
+  scan_->entries.Step(shard, visits_left, visit_object, visit_deleted).IgnoreError();
 }
 
 void BundleFinder::ScanChunks(const World& world, const Shard& shard, size_t& visits_left) {

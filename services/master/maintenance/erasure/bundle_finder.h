@@ -13,6 +13,7 @@
 #include "common/base/steady_time.h"
 #include "services/master/fleet/write_safety.h"
 #include "services/master/maintenance/erasure/bundle_planner.h"
+#include "services/master/maintenance/shard_cursor.h"
 
 namespace ballast::master {
 
@@ -53,14 +54,10 @@ class BundleFinder {
     std::string key;
     Generation generation;
   };
-  // In the order in which entries move, so that none is missed.
-  enum class Table { kObjects, kVersions, kDeleted, kChunks };
   struct Position {
     ShardId shard;
     bool uniform = false;
-    Table table = Table::kObjects;
-    std::string after = {};
-    DoomedList::Position next_deleted = {};
+    ShardCursor entries = {};  // the chunks follow
     uint64_t next_sequence = 0;
     uint64_t end_sequence = 0;  // if uniform
     absl::btree_set<uint64_t> excluded =
@@ -69,8 +66,7 @@ class BundleFinder {
 
   void ExamineNotedBundle(const World& world, const Shard& shard, const Bundle& noted);
   void BeginScan(const World& world);
-  void ScanObjects(const World& world, const Shard& shard, size_t& visits_left);
-  void ScanDeleted(const World& world, const Shard& shard, size_t& visits_left);
+  void ScanEntries(const World& world, const Shard& shard, size_t& visits_left);
   void ScanChunks(const World& world, const Shard& shard, size_t& visits_left);
 
   std::deque<Noted> objects_;

@@ -205,6 +205,21 @@ void ExamineDeleted(const World& world, const Shard& shard, const DoomedEntry& e
   for (const Run& run : entry.chunks) ExamineRun(shard, run, profile, found, /*only_coded=*/true);
 }
 
+void ExamineNext(const World& world, const Shard& shard, ShardCursor& cursor, size_t& visits_left,
+                 Findings& found) {
+  const auto visit_object = [&](const ObjectRecord& object) {
+    ExamineObject(world, shard, object, found);
+    return 1 + object.chunk_count();
+  };
+  const auto visit_deleted = [&](const DoomedEntry& entry) -> size_t {
+    if (!entry.restorable()) return 1;
+    ExamineDeleted(world, shard, entry, found);
+    return CountOf(entry.chunks);
+  };
+  // What is behind damage in the database keeps its layout.
+  cursor.Step(shard, visits_left, visit_object, visit_deleted).IgnoreError();
+}
+
 }  // namespace
 
 void ConversionPlanner::NoteObject(ShardId shard, absl::string_view key, Generation generation) {
@@ -247,34 +262,10 @@ Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
     }
     const Shard* const shard = ShardToExamine(world, scan_->shard);
     if (shard != nullptr && begins) ExamineDrafts(world, *shard, found);
-    if (shard == nullptr || !ContinueScan(world, *shard, visits_left, found)) scan_.reset();
+    if (shard != nullptr) ExamineNext(world, *shard, scan_->entries, visits_left, found);
+    if (shard == nullptr || scan_->entries.done()) scan_.reset();
   }
   return found;
-}
-
-bool ConversionPlanner::ContinueScan(const World& world, const Shard& shard, size_t& visits_left,
-                                     Findings& found) {
-  if (scan_->table == Table::kDeleted) {
-    return shard.doomed().WalkRestorable(scan_->next_deleted, visits_left,
-                                         [&](const DoomedEntry& entry) {
-                                           ExamineDeleted(world, shard, entry, found);
-                                           return CountOf(entry.chunks);
-                                         });
-  }
-  const bool in_versions = scan_->table == Table::kVersions;
-  const ObjectTable& table = in_versions ? shard.versions().records() : shard.objects();
-  const auto visit = [&](const ObjectRecord& object) {
-    ExamineObject(world, shard, object, found);
-    visits_left -= std::min<size_t>(visits_left, 1 + object.chunk_count());
-    if (visits_left == 0) scan_->after = std::string(object.position());
-    return visits_left > 0;
-  };
-  // What is behind damage in the database keeps its layout.
-  if (!table.all_inline()) table.TryScan("", std::string(scan_->after), visit).IgnoreError();
-  if (visits_left == 0) return true;
-  scan_->after.clear();
-  scan_->table = in_versions ? Table::kDeleted : Table::kVersions;
-  return true;
 }
 
 }  // namespace ballast::master

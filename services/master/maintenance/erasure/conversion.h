@@ -14,6 +14,7 @@
 #include "protos/internal/master_log.pb.h"
 #include "services/master/fleet/replica_map.h"
 #include "services/master/fleet/write_safety.h"
+#include "services/master/maintenance/shard_cursor.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -140,16 +141,10 @@ class ConversionPlanner {
     std::string key;
     Generation generation;
   };
-  enum class Table { kObjects, kVersions, kDeleted };
   struct Position {
     ShardId shard;
-    Table table = Table::kObjects;
-    std::string after = {};
-    DoomedList::Position next_deleted = {};
+    ShardCursor entries = {};
   };
-
-  // False when the shard has been read to its end.
-  bool ContinueScan(const World& world, const Shard& shard, size_t& visits_left, Findings& found);
 
   std::deque<Noted> noted_;
   std::set<ShardId> queued_;

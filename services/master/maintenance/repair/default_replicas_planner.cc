@@ -2,6 +2,7 @@
 #include "services/master/maintenance/repair/default_replicas_planner.h"
 
 #include <algorithm>
+#include <string>
 
 namespace ballast::master {
 
@@ -29,7 +30,7 @@ std::optional<mlog::Command> DefaultReplicasPlanner::Plan(const MasterMachine& m
       if (auto command = PlanShard(*shard, registry, visits_max)) return command;
     }
     shard_ = ShardId((shard_.value() + 1) % shard_count);
-    Begin(Table::kObjects);
+    cursor_ = {};
   }
   return std::nullopt;
 }
@@ -39,60 +40,35 @@ std::optional<mlog::Command> DefaultReplicasPlanner::PlanShard(const Shard& shar
                                                                size_t visits_max) {
   const DefaultReplicas setting =
       shard.DefaultOf(registry.settings().default_replicas(), registry.version());
-  const auto next = [this] { Begin(static_cast<Table>(static_cast<int>(table_) + 1)); };
-  for (; table_ != Table::kDone; next()) {
-    if (!HasWorkIn(shard, table_, setting)) continue;
-    const ObjectTable& table =
-        table_ == Table::kVersions ? shard.versions().records() : shard.objects();
-    mlog::Command command;
-    command.set_shard(shard_.value());
-    mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
-    op.set_default_replicas(setting.count);
-    op.set_registry_version(registry.version());
-    const bool stopped = table_ == Table::kDeleted
-                             ? ScanDeleted(shard.doomed(), setting, visits_max, op)
-                             : Scan(table, setting, visits_max, op);
-    if (!stopped) next();
-    return command;
-  }
-  return std::nullopt;
-}
-
-bool DefaultReplicasPlanner::Scan(const ObjectTable& table, const DefaultReplicas& setting,
-                                  size_t visits_max, mlog::Command::FollowDefaultReplicas& op) {
-  auto& names = table_ == Table::kVersions ? *op.mutable_versions() : *op.mutable_keys();
-  size_t visits = 0;
-  bool stopped = false;
-  const auto visit = [&](const ObjectRecord& object) {
-    if (setting.For(object.replica_source(), object.wanted_replicas()) !=
-        object.wanted_replicas()) {
-      names.Add(std::string(object.position()));
-      visits += object.chunk_count();
-    }
-    stopped = ++visits >= visits_max || names.size() == static_cast<int>(kFollowKeysMax);
-    if (stopped) after_ = std::string(object.position());
-    return !stopped;
+  while (!cursor_.done() && !HasWorkIn(shard, cursor_.table(), setting)) cursor_.SkipTable();
+  if (cursor_.done()) return std::nullopt;
+  const Table table = cursor_.table();
+  mlog::Command command;
+  command.set_shard(shard_.value());
+  mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
+  op.set_default_replicas(setting.count);
+  op.set_registry_version(registry.version());
+  auto& names = table == Table::kVersions ? *op.mutable_versions() : *op.mutable_keys();
+  const auto changes = [&](ReplicaSource source, uint32_t wanted) {
+    return setting.For(source, wanted) != wanted;
   };
-  // What is behind damage keeps its number of replicas.
-  if (!table.TryScan("", std::string(after_), visit).ok()) damaged_.emplace(shard_, table_);
-  return stopped;
-}
-
-bool DefaultReplicasPlanner::ScanDeleted(const DoomedList& doomed, const DefaultReplicas& setting,
-                                         size_t visits_max,
-                                         mlog::Command::FollowDefaultReplicas& op) {
-  size_t visits_left = std::min(visits_max, kFollowKeysMax);
-  return doomed.WalkRestorable(next_deleted_, visits_left, [&](const DoomedEntry& entry) -> size_t {
-    if (setting.For(entry.replica_source, entry.wanted_replicas) == entry.wanted_replicas) return 0;
+  const auto visit_object = [&](const ObjectRecord& object) -> size_t {
+    if (names.size() == static_cast<int>(kFollowKeysMax)) return ShardCursor::kUnfinished;
+    if (!changes(object.replica_source(), object.wanted_replicas())) return 1;
+    names.Add(std::string(object.position()));
+    return 1 + object.chunk_count();
+  };
+  const auto visit_deleted = [&](const DoomedEntry& entry) -> size_t {
+    if (!entry.restorable() || !changes(entry.replica_source, entry.wanted_replicas)) return 1;
     op.add_deleted(entry.generation.value());
     return CountOf(entry.chunks);
-  });
-}
-
-void DefaultReplicasPlanner::Begin(Table table) {
-  table_ = table;
-  after_.clear();
-  next_deleted_ = {};
+  };
+  size_t visits_left = table == Table::kDeleted ? std::min(visits_max, kFollowKeysMax) : visits_max;
+  // What is behind damage keeps its number of replicas.
+  if (!cursor_.Step(shard, visits_left, visit_object, visit_deleted).ok()) {
+    damaged_.emplace(shard_, table);
+  }
+  return command;
 }
 
 }  // namespace ballast::master

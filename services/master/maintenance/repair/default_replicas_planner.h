@@ -4,10 +4,10 @@
 #include <cstddef>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
 
 #include "protos/shardctl_service.pb.h"
+#include "services/master/maintenance/shard_cursor.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -27,24 +27,15 @@ class DefaultReplicasPlanner {
   void RetryDamaged() { damaged_.clear(); }
 
  private:
-  // A shard's tables, in the order in which objects pass through them.
-  enum class Table { kObjects, kVersions, kDeleted, kDone };
+  using Table = ShardCursor::Table;
 
   bool HasWorkIn(const Shard& shard, Table table, const DefaultReplicas& setting) const;
   // Continues in `shard` until it has a command or is done.
   std::optional<mlog::Command> PlanShard(const Shard& shard, const v1::Registry& registry,
                                          size_t visits_max);
-  // These add to `op`, and return true if they stopped before the end.
-  bool Scan(const ObjectTable& table, const DefaultReplicas& setting, size_t visits_max,
-            mlog::Command::FollowDefaultReplicas& op);
-  bool ScanDeleted(const DoomedList& doomed, const DefaultReplicas& setting, size_t visits_max,
-                   mlog::Command::FollowDefaultReplicas& op);
-  void Begin(Table table);
 
   ShardId shard_;
-  Table table_ = Table::kObjects;
-  std::string after_;
-  DoomedList::Position next_deleted_;
+  ShardCursor cursor_;
   std::set<std::pair<ShardId, Table>> damaged_;
 };
 

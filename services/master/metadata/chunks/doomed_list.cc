@@ -78,19 +78,6 @@ const DoomedEntry* DoomedList::Find(Generation generation) const {
   return due == due_of_.end() ? nullptr : &entries().at({due->second, generation});
 }
 
-bool DoomedList::WalkRestorable(Position& next, size_t& visits_left,
-                                absl::FunctionRef<size_t(const DoomedEntry&)> visit) const {
-  for (auto it = entries().lower_bound(next); it != entries().end(); ++it) {
-    if (visits_left == 0) {
-      next = it->first;
-      return true;
-    }
-    visits_left -=
-        std::clamp<size_t>(it->second.restorable() ? visit(it->second) : 0, 1, visits_left);
-  }
-  return false;
-}
-
 void DoomedList::DueBy(uint64_t due_ms, bool keeps_windows, uint64_t until_ms) {
   const auto bound = std::make_pair(due_ms, kLastGeneration);
   for (size_t i = 0; i < kDueByMax; ++i) {

@@ -13,7 +13,6 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
-#include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
 #include "services/master/metadata/chunks/chunk_table.h"
@@ -100,11 +99,6 @@ class DoomedList {
   // The entry of this key and generation; null if there is none (any more).
   const DoomedEntry* Find(absl::string_view key, Generation generation) const;
   const DoomedEntry* Find(Generation generation) const;
-
-  // Visits the restorable entries from `next` on. Each entry costs one of `visits_left`, or what `visit` returns
-  // if that is more. True if they ran out before the end; `next` is then where to continue.
-  bool WalkRestorable(Position& next, size_t& visits_left,
-                      absl::FunctionRef<size_t(const DoomedEntry&)> visit) const;
 
   // Whether the setting gives a restorable entry another number of replicas. Takes constant time.
   bool IsChangedBy(const DefaultReplicas& setting) const;
