@@ -252,8 +252,8 @@ nlohmann::json PlanRepairs(World& world, const Options& options) {
   turns.Run("all slots taken", [&] {
     queue.Offer(NeedClass::kOneLeft, NeedClass::kDrain, offers_max, busy_max,
                 [&](ChunkHandle handle, NeedClass) {
-                  const ChunkRecord* record =
-                      world.catalog().chunks(handle.shard())->Find(handle.sequence());
+                  const auto record =
+                      world.catalog().chunks(handle.shard())->Get(handle.sequence());
                   const ChunkStatus chunk = StatusOfChunk(now, *world.reports(), handle, *record);
                   CHECK(!PlanCopy(now, full, slots, chunk, rng).ok());
                   return RepairQueue::Verdict::kBusy;
@@ -265,8 +265,8 @@ nlohmann::json PlanRepairs(World& world, const Options& options) {
       queue.Step({world.catalog(), now, reports}, options.visits_max);
       queue.Offer(NeedClass::kOneLeft, NeedClass::kDrain, offers_max, busy_max,
                   [&](ChunkHandle handle, NeedClass) {
-                    const ChunkRecord* record =
-                        world.catalog().chunks(handle.shard())->Find(handle.sequence());
+                    const auto record =
+                        world.catalog().chunks(handle.shard())->Get(handle.sequence());
                     const ChunkStatus chunk = StatusOfChunk(now, *world.reports(), handle, *record);
                     const auto copy = PlanCopy(now, loads, slots, chunk, rng);
                     CHECK_OK(copy.status());

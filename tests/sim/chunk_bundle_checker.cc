@@ -14,7 +14,7 @@ std::optional<master::Bundle> ChunkChecker::BundleOf(ChunkHandle piece) const {
 }
 
 uint32_t ChunkChecker::WantedOf(ChunkHandle handle) const {
-  return BundleOf(handle).has_value() ? 1 : log_.FindChunk(handle)->wanted_replicas();
+  return BundleOf(handle).has_value() ? 1 : log_.StoredChunk(handle)->wanted_replicas();
 }
 
 std::vector<std::vector<ChunkHandle>> ChunkChecker::LoggedBundles() const {
@@ -78,7 +78,7 @@ void ChunkChecker::CheckBundleChanges() {
     for (const uint64_t member : bundle.members) {
       const ChunkHandle handle(name.shard(), member);
       CheckNotLost(handle, chunks_.at(handle));
-      any_left |= log_.FindChunk(handle) != nullptr;
+      any_left |= log_.StoredChunk(handle).has_value();
     }
     counts_.bundles_dissolved += any_left ? 1 : 0;
   }
@@ -89,7 +89,7 @@ void ChunkChecker::CheckNewBundle(ShardId shard, const master::Bundle& bundle) {
   for (uint32_t i = bundle.profile.data; i < bundle.piece_count(); ++i) {
     const ChunkHandle handle(shard, bundle.piece(i));
     Chunk& parity = chunks_.at(handle);
-    if (log_.FindChunk(handle)->crc32c() != ComputeCrc32c(*parity.bytes)) {
+    if (log_.StoredChunk(handle)->crc32c() != ComputeCrc32c(*parity.bytes)) {
       Violate(absl::StrCat("I3: parity ", handle.ToString(), " is logged with wrong bytes"));
     }
     if (awaited_parity_.contains(handle)) {

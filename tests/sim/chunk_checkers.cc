@@ -71,7 +71,7 @@ void ChunkChecker::OnOldTrims(const master::MasterMachine* log) {
 
 void ChunkChecker::CheckHeldBack() {
   for (ChunkHandle handle : std::set<ChunkHandle>(held_back_)) {
-    if (log_.FindChunk(handle) == nullptr) {
+    if (!log_.StoredChunk(handle).has_value()) {
       continue;
     }
     held_back_.erase(handle);
@@ -219,7 +219,7 @@ void ChunkChecker::LookForNoticed(DiskId disk, chunkserver::ChunkStore& store) {
 std::optional<ChunkHandle> ChunkChecker::SomeChunk() const {
   for (int tries = 0; tries < 8 && !chunks_.empty(); ++tries) {
     const ChunkHandle handle = made_[sim_.rng().Below(made_.size())];
-    if (log_.FindChunk(handle) != nullptr) {
+    if (log_.StoredChunk(handle).has_value()) {
       return handle;
     }
   }
@@ -289,7 +289,7 @@ bool ChunkChecker::Needed(ChunkHandle handle, const Chunk& chunk) const {
   if (old_folder_ && IsDoomed(handle)) {
     return false;
   }
-  return log_.FindChunk(handle) != nullptr ||
+  return log_.StoredChunk(handle).has_value() ||
          (chunk.acked && !chunk.held_back.has_value() && log_.IsReferenced(handle));
 }
 
@@ -318,8 +318,8 @@ void ChunkChecker::CheckNotLost(ChunkHandle handle, const Chunk& chunk) {
 std::optional<ChunkChecker::Trim> ChunkChecker::TrimOf(ChunkHandle handle,
                                                        ServerIndex server) const {
   const master::Shard* const shard = log_.FindShard(handle.shard());
-  const master::ChunkRecord* const record = log_.FindChunk(handle);
-  if (shard == nullptr || record == nullptr) {
+  const auto record = log_.StoredChunk(handle);
+  if (shard == nullptr || !record.has_value()) {
     return std::nullopt;
   }
   std::optional<uint32_t> keep = shard->trims().KeepOf(handle.sequence(), server);
@@ -363,7 +363,7 @@ int ChunkChecker::OthersThatCount(DiskId disk, ChunkHandle handle, const Chunk& 
 }
 
 std::string ChunkChecker::Describe(ChunkHandle handle, const Chunk& chunk) const {
-  const master::ChunkRecord* const record = log_.FindChunk(handle);
+  const auto record = log_.StoredChunk(handle);
   std::string text;
   for (DiskId id = 0; id < disks_.size(); ++id) {
     const ServerIndex server = disks_[id]->server;
@@ -372,7 +372,7 @@ std::string ChunkChecker::Describe(ChunkHandle handle, const Chunk& chunk) const
       absl::StrAppend(&state, " rotten, last verified at ",
                       absl::FormatDuration(rotten->second.read_order));
     }
-    if (record != nullptr && (record->FlagsOf(server) & master::ChunkRecord::kLogged) != 0)
+    if (record.has_value() && (record->FlagsOf(server) & master::ChunkRecord::kLogged) != 0)
       state += " logged";
     if (const std::optional<Trim> trim = TrimOf(handle, server)) {
       absl::StrAppend(&state, " trimmed at ", absl::FormatDuration(trim->since));
@@ -549,8 +549,8 @@ std::string ChunkChecker::Unfinished() const {
     }
   }
   for (const auto& [handle, chunk] : chunks_) {
-    const master::ChunkRecord* const record = log_.FindChunk(handle);
-    if (record == nullptr) {
+    const auto record = log_.StoredChunk(handle);
+    if (!record.has_value()) {
       continue;
     }
     // Rot that nobody has noticed is not repaired.

@@ -129,7 +129,7 @@ class ChunkChecker {
   void ExcuseUnclaimed() {
     for (auto& [handle, chunk] : chunks_) {
       if (IsDoomed(handle)) chunk.acked = false;
-      if (chunk.acked && !chunk.stripe && log_.FindChunk(handle) == nullptr) {
+      if (chunk.acked && !chunk.stripe && !log_.StoredChunk(handle).has_value()) {
         chunk.held_back = absl::ZeroDuration();
         held_back_.insert(handle);
       }

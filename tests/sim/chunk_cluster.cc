@@ -313,7 +313,7 @@ void ChunkCluster::MoveSomething() {
   master::CopyTask task;
   task.handle = *handle;
   task.target = ServerIndex(static_cast<uint32_t>(rng().Between(1, registered)));
-  const master::ServerList logged = checker_.log().FindChunk(*handle)->LoggedServers();
+  const master::ServerList logged = checker_.log().StoredChunk(*handle)->LoggedServers();
   if (!logged.empty() && !rng().OneIn(3)) {
     task.trim_from = logged[rng().Below(logged.size())];
   }

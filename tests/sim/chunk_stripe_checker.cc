@@ -50,7 +50,7 @@ std::string PolicyBreach(const master::ProtectionPolicy& policy, const master::S
                         bundle->profile.ToString(), ", the policy says ", goal.ToString());
       }
     }
-    const uint32_t replicas = shard.chunks().Find(layout.first)->wanted_replicas();
+    const uint32_t replicas = shard.chunks().Get(layout.first)->wanted_replicas();
     if (layout.profile != profile || replicas != (profile.coded() ? 1 : rule.wanted)) {
       absl::StrAppend(&out, "\n  chunk ", ChunkHandle(shard.id(), sequence).ToString(), " of ",
                       object.key(), " is ", replicas, " x ", layout.profile.ToString(),
@@ -103,7 +103,8 @@ void ChunkChecker::OnCopyOrder(DiskId disk, ChunkHandle handle,
     }
   }
   const auto chunk = chunks_.find(handle);
-  if (chunk == chunks_.end() || !IsFragment(chunk->second) || log_.FindChunk(handle) == nullptr) {
+  if (chunk == chunks_.end() || !IsFragment(chunk->second) ||
+      !log_.StoredChunk(handle).has_value()) {
     return;
   }
   for (const auto& [sibling, home] : stripes_.at(*chunk->second.stripe).homes) {
@@ -122,8 +123,8 @@ void ChunkChecker::CheckNewStripes() {
     if (known != stripes_.end() && known->second.logged) {
       // The leader drops a location that stays unreported, and may then send a sibling there.
       std::erase_if(known->second.homes, [&](const auto& home) {
-        const auto record = log_.FindChunk(home.first);
-        return record != nullptr &&
+        const auto record = log_.StoredChunk(home.first);
+        return record.has_value() &&
                (record->FlagsOf(disks_[home.second]->server) & master::ChunkRecord::kLogged) == 0;
       });
       return;
@@ -148,7 +149,7 @@ void ChunkChecker::CheckNewStripes() {
 
 void ChunkChecker::CheckNewFragment(ChunkHandle handle, Stripe& stripe) {
   Chunk& chunk = chunks_.at(handle);
-  const master::ChunkRecord& record = *log_.FindChunk(handle);
+  const master::ChunkRecord record = *log_.StoredChunk(handle);
   if (record.length_bytes() != chunk.bytes->size() ||
       record.crc32c() != ComputeCrc32c(*chunk.bytes)) {
     Violate(absl::StrCat("I3: fragment ", handle.ToString(), " is logged with wrong bytes"));

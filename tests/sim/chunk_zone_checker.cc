@@ -11,8 +11,8 @@ namespace ballast::testing {
 
 std::string ChunkChecker::Unspread(const std::map<DiskId, std::string>& zones) const {
   for (const auto& [handle, chunk] : chunks_) {
-    const master::ChunkRecord* const record = log_.FindChunk(handle);
-    if (record == nullptr) {
+    const auto record = log_.StoredChunk(handle);
+    if (!record.has_value()) {
       continue;
     }
     std::set<std::string> used;  // also by replicas whose damage nobody has noticed

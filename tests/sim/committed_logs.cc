@@ -25,7 +25,7 @@ std::string ContentOf(const master::Shard& shard) {
   };
   shard.versions().records().Scan("", "", add_version);
   for (uint64_t sequence = 1; sequence <= shard.allocated_mark(); ++sequence) {
-    if (const master::ChunkRecord* const chunk = shard.chunks().Find(sequence)) {
+    if (const auto chunk = shard.chunks().Get(sequence)) {
       absl::StrAppend(&out, " chunk ", sequence, "=", chunk->crc32c().value, " on");
       for (const ServerIndex server : chunk->LoggedServers())
         absl::StrAppend(&out, " ", server.value());
@@ -89,9 +89,9 @@ const master::Shard* CommittedLogs::FindShard(ShardId id) const {
   return id.value() < shard_count() ? of_group(holders_[id.value()].group).FindShard(id) : nullptr;
 }
 
-const master::ChunkRecord* CommittedLogs::FindChunk(ChunkHandle handle) const {
+std::optional<const master::ChunkRecord> CommittedLogs::StoredChunk(ChunkHandle handle) const {
   const master::Shard* const shard = FindShard(handle.shard());
-  return shard == nullptr ? nullptr : shard->chunks().Find(handle.sequence());
+  return shard == nullptr ? std::nullopt : shard->chunks().Get(handle.sequence());
 }
 
 bool CommittedLogs::IsReferenced(ChunkHandle handle) const {

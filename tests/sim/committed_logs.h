@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -41,7 +42,7 @@ class CommittedLogs {
       if (const master::Shard* const shard = FindShard(ShardId(id))) fn(*shard);
     }
   }
-  const master::ChunkRecord* FindChunk(ChunkHandle handle) const;
+  std::optional<const master::ChunkRecord> StoredChunk(ChunkHandle handle) const;
   bool IsReferenced(ChunkHandle handle) const;
   bool IsProvableGarbage(ChunkHandle handle) const;
   // Null if there is none.

@@ -347,7 +347,7 @@ TEST_F(StripeSimTest, KeepsItsPromisesWhileTooFewFragmentsCanBeRead) {
     cluster.group_of(0).ForceElection();
     cluster.RunFor(absl::Seconds(120));
     ASSERT_EQ(cluster.violation(), "") << Again(seed);
-    EXPECT_NE(checker.log().FindChunk(stripe[3]), nullptr) << Again(seed);
+    EXPECT_TRUE(checker.log().StoredChunk(stripe[3]).has_value()) << Again(seed);
     EXPECT_TRUE(cluster.disk(damaged).FileSize(path).ok()) << Again(seed);
     cluster.Converge();
     ASSERT_EQ(cluster.violation(), "") << Again(seed);

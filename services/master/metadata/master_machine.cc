@@ -459,15 +459,6 @@ bool MasterMachine::HasChunk(ChunkHandle handle) const {
   return shard != nullptr && shard->chunks().Get(handle.sequence()).has_value();
 }
 
-const ChunkRecord* MasterMachine::FindChunk(ChunkHandle handle) const {
-  const Shard* shard = FindShard(handle.shard());
-  return shard == nullptr ? nullptr : shard->chunks().Find(handle.sequence());
-}
-
-ChunkRecord* MasterMachine::FindLive(ChunkHandle handle) {
-  return const_cast<ChunkRecord*>(FindChunk(handle));
-}
-
 ChunkTable* MasterMachine::LiveChunks(ShardId id) {
   const auto it = shards_.find(id);
   return it == shards_.end() ? nullptr : &it->second->shard.mutable_chunks();

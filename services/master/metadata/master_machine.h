@@ -143,9 +143,6 @@ class MasterMachine : public StateMachine {
   // --- live views ---
   // Whether servers store a sealed chunk or fragment under this handle.
   bool HasChunk(ChunkHandle handle) const;
-  // Its record, whose live view the caller may change; null if there is none. See ChunkTable::Find.
-  ChunkRecord* FindLive(ChunkHandle handle);
-  const ChunkRecord* FindChunk(ChunkHandle handle) const;
   // The chunk table of a shard for walking over live views; null if there is no such shard.
   ChunkTable* LiveChunks(ShardId id);
 

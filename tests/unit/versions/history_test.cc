@@ -237,7 +237,7 @@ TEST_F(HistoryTest, NoncurrentVersionsFollowTheDefaultReplicas) {
     ASSERT_LT(++commands, 10);
   }
   for (uint64_t chunk = 1; chunk <= 3; ++chunk)
-    EXPECT_EQ(machine.FindChunk(Handle(chunk))->wanted_replicas(), 4u);
+    EXPECT_EQ(StoredChunk(machine, Handle(chunk))->wanted_replicas(), 4u);
 }
 
 TEST_F(HistoryTest, ARestoreThatDropsAnObjectDoesNotExposeAnOlderVersion) {

@@ -82,15 +82,6 @@ void ChunkRecord::SetStripe(const std::optional<StripeLayout>& stripe) {
   flags_[kSlots - 1] = static_cast<uint8_t>(stripe->profile.data << 4 | stripe->profile.parity);
 }
 
-void ChunkRecord::ClearLiveView() {
-  if (coded()) return;
-  for (int i = 0; i < kSlots; ++i) {
-    flags_[i] &= kLogged;
-    if (flags_[i] == 0) servers_[i] = 0;
-  }
-  heat_ = 0;
-}
-
 void ChunkRecord::SetFacts(const ChunkFacts& facts) {
   const uint32_t packed =
       facts.length_bytes | (facts.wanted_replicas << kLengthBits) | (LengthAndWanted() & kCodedBit);

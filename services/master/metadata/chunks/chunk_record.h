@@ -92,9 +92,6 @@ class ChunkRecord {
   // How often it was read lately (heat.h), as of its page's last ChunkTable::DecayHeat. Live view.
   uint8_t heat() const { return heat_; }
 
-  // Forgets the whole live view of this chunk.
-  void ClearLiveView();
-
  private:
   friend class ChunkCut;
   friend class ChunkTable;

@@ -91,21 +91,6 @@ bool ChunkTable::Update(uint64_t sequence, absl::FunctionRef<void(ChunkRecord&)>
   return state_->VisitOne(sequence, {.writes = true}, change);
 }
 
-const ChunkRecord* ChunkTable::Find(uint64_t sequence) const {
-  const ChunkRecord* const record = FindChunk(sequence);
-  return record == nullptr || record->coded() ? nullptr : record;
-}
-
-const ChunkRecord* ChunkTable::FindChunk(uint64_t sequence) const {
-  if (const ChunkRecord* const record = state_->pages.Find(sequence)) return record;
-  const auto record = GetChunk(sequence);
-  return record.has_value() ? state_->stripes.Pin(sequence, *record) : nullptr;
-}
-
-ChunkRecord* ChunkTable::Find(uint64_t sequence) {
-  return const_cast<ChunkRecord*>(static_cast<const ChunkTable*>(this)->Find(sequence));
-}
-
 std::optional<uint64_t> ChunkTable::FirstFrom(uint64_t sequence) const {
   const std::optional<CodedChunk> stripe = state_->stripes.StripeFrom(sequence);
   const uint64_t end = stripe.has_value() ? stripe->layout.first : sequence_end_;
@@ -284,10 +269,7 @@ void ChunkTable::CountLayout(const ChunkRecord& record, int change) {
   if (it->second.chunks == 0) layouts_.erase(it);
 }
 
-void ChunkTable::Shrink() {
-  state_->pages.Shrink();
-  state_->stripes.Unpin();
-}
+void ChunkTable::Shrink() { state_->pages.Shrink(); }
 
 bool ChunkTable::ChangeLogged(uint64_t sequence, absl::Span<const ServerIndex> add,
                               absl::Span<const ServerIndex> drop) {

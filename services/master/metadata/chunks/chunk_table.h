@@ -68,14 +68,6 @@ class ChunkTable {
   // Lets `change` alter a live view. False if there is no such chunk.
   bool Update(uint64_t sequence, absl::FunctionRef<void(ChunkRecord&)> change);
 
-  // Get and GetChunk as pointers, for tests and benchmarks; null if there is no such chunk. For a part of a stripe
-  // they allocate a record until the next Shrink, so servers do not use them. A pointer is valid until its record is
-  // erased, joins a stripe or leaves one, unless Shrink is used: it moves records, and so do Insert and ClearStripe
-  // in a page that it has shrunk.
-  const ChunkRecord* Find(uint64_t sequence) const;
-  ChunkRecord* Find(uint64_t sequence);
-  const ChunkRecord* FindChunk(uint64_t sequence) const;
-
   // The first chunk's sequence that is >= `sequence`; none if there is none.
   std::optional<uint64_t> FirstFrom(uint64_t sequence) const;
 
@@ -141,7 +133,8 @@ class ChunkTable {
   const std::map<ErasureProfile, LayoutCount>& bundled() const { return bundled_; }
 
   // Requires: no such chunk yet; length 1..64 MiB; wanted 1..5. At most 5 different servers are
-  // taken.
+  // taken. The reference is valid until the record is erased or joins a stripe, unless Shrink is used: it moves
+  // records, and so do Insert and ClearStripe in a page that it has shrunk.
   ChunkRecord& Insert(uint64_t sequence, const ChunkFacts& facts,
                       absl::Span<const ServerIndex> logged);
 
@@ -167,7 +160,7 @@ class ChunkTable {
   bool Mark(uint64_t sequence);
   void ClearMarks();
 
-  // Frees the unused slots of sparse pages, and the records that Find has allocated.
+  // Frees the unused slots of sparse pages.
   void Shrink();
 
   // Bytes of memory of the records and their indexes, without the allocator's own.

@@ -27,7 +27,7 @@ const Tables& GetTables() {
       made.heat[code] = std::exp2(code / kStepsPerDoubling) - 1;
     }
     for (int code = 0; code < kCodes; ++code) {
-      const auto half = static_cast<uint8_t>(std::lround(ExactCode(made.heat[code] / 2)));
+      const uint8_t half = HeatCode(made.heat[code] / 2);
       // Rounding must not keep a chunk warm for ever.
       made.decayed[code] = code == 0 ? 0 : std::min<uint8_t>(half, static_cast<uint8_t>(code - 1));
     }

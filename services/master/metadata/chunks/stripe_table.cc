@@ -173,9 +173,7 @@ void StripeTable::Insert(uint64_t sequence, const ChunkRecord& chunk,
 void StripeTable::Erase(const CodedChunk& chunk) {
   for (uint64_t fragment = chunk.layout.first; fragment < chunk.layout.end(); ++fragment) {
     overflow_.Erase(fragment);
-    pinned_.erase(fragment);
   }
-  pinned_.erase(chunk.sequence);
   links_.Erase(chunk.sequence);
   stripes_.Erase(chunk.layout.end() - 1);
 }
@@ -187,25 +185,15 @@ std::optional<CodedChunk> StripeTable::StripeFrom(uint64_t fragment) {
   return CodedChunk{FollowLink(at.key(), entry.link()), entry.layout()};
 }
 
-ChunkRecord* StripeTable::FindPinned(uint64_t sequence) {
-  const auto it = pinned_.find(sequence);
-  return it == pinned_.end() ? nullptr : &it->second;
-}
-
 bool StripeTable::VisitRecord(const Entry& entry, uint64_t sequence, const RecordQuery& query,
                               RecordVisitor visitor) {
-  const ChunkRecord* const pinned = FindPinned(sequence);
-  ChunkRecord record = pinned != nullptr ? *pinned : Unpack(entry, sequence);
+  ChunkRecord record = Unpack(entry, sequence);
   if (!query.MatchesHolder(record)) return true;
   if (!query.writes) return visitor(sequence, record);
   const ChunkRecord before = record;
   const bool proceed = visitor(sequence, record);
   static_assert(std::has_unique_object_representations_v<ChunkRecord>);
-  if (std::memcmp(&record, &before, sizeof(record)) != 0) {
-    Pack(entry, sequence, record);
-    // The visitor itself may have pinned it.
-    if (ChunkRecord* const copy = FindPinned(sequence)) *copy = record;
-  }
+  if (std::memcmp(&record, &before, sizeof(record)) != 0) Pack(entry, sequence, record);
   return proceed;
 }
 
@@ -220,7 +208,7 @@ bool StripeTable::Visit(const RecordQuery& query, RecordVisitor visitor) {
     return true;
   };
   if (query.fragments) {
-    const bool can_skip = query.holder.value() != 0 && pinned_.empty();
+    const bool can_skip = query.holder.value() != 0;
     for (auto at = stripes_.LowerBound(query.begin); at.key() != PackedMap::kNoKey; at.Next()) {
       const Entry entry(at);
       const uint64_t end = std::min(query.end, entry.layout().end());
@@ -235,22 +223,8 @@ bool StripeTable::Visit(const RecordQuery& query, RecordVisitor visitor) {
   return !query.coded || visit_chunks(query.end);
 }
 
-ChunkRecord* StripeTable::Pin(uint64_t sequence, const ChunkRecord& record) {
-  return &pinned_.try_emplace(sequence, record).first->second;
-}
-
-void StripeTable::Unpin() {
-  // Only live views can have changed, and a coded chunk has none.
-  for (const auto& [sequence, record] : pinned_) {
-    if (!record.coded()) Pack(Entry(stripes_.LowerBound(sequence)), sequence, record);
-  }
-  pinned_.clear();
-}
-
 size_t StripeTable::memory_bytes() const {
-  constexpr size_t kPinBytes = sizeof(decltype(pinned_)::value_type) + 4 * sizeof(void*);
-  return stripes_.memory_bytes() + links_.memory_bytes() + overflow_.memory_bytes() +
-         pinned_.size() * kPinBytes;
+  return stripes_.memory_bytes() + links_.memory_bytes() + overflow_.memory_bytes();
 }
 
 }  // namespace ballast::master

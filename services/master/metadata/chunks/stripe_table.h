@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 
 #include "absl/types/span.h"
@@ -33,11 +32,6 @@ class StripeTable {
   // Ascending. False if the visitor ended the visit. It must not insert or erase.
   bool Visit(const RecordQuery& query, RecordVisitor visitor);
 
-  // A record with a stable address, which stands for the packed one until Unpin or its Erase. `record` is its
-  // present value.
-  ChunkRecord* Pin(uint64_t sequence, const ChunkRecord& record);
-  void Unpin();
-
   size_t memory_bytes() const;
 
  private:
@@ -45,7 +39,6 @@ class StripeTable {
 
   bool VisitRecord(const Entry& entry, uint64_t sequence, const RecordQuery& query,
                    RecordVisitor visitor);
-  ChunkRecord* FindPinned(uint64_t sequence);
   ChunkRecord Unpack(const Entry& entry, uint64_t sequence);
   void Pack(const Entry& entry, uint64_t sequence, const ChunkRecord& record);
 
@@ -53,7 +46,6 @@ class StripeTable {
   PackedMap links_;    // the distance to the last fragment, by chunk
   PackedMap
       overflow_;  // by fragment: heat u8, then (server u16, flags u8) for each further replica
-  std::map<uint64_t, ChunkRecord> pinned_;
 };
 
 // A StripeLayout in log commands and images.

@@ -351,7 +351,7 @@ TEST(SparsePagesTest, MemoryFollowsTheSurvivingChunks) {
   EXPECT_LE(table.memory_bytes(), 72 * survivors.size());
   std::vector<uint64_t> found;
   table.ForEach(0, kChunks + 1, [&](uint64_t sequence, const ChunkRecord& record) {
-    EXPECT_EQ(table.Find(sequence), &record);
+    EXPECT_EQ(table.Get(sequence).value().facts(), record.facts());
     found.push_back(record.length_bytes());
   });
   EXPECT_EQ(found, survivors);

@@ -153,15 +153,15 @@ class Pair {
         const auto held = replicas_->HeldFacts(kServer, handle);
         const auto facts = index_.Find(handle);
         ASSERT_EQ(held.has_value(), facts.has_value()) << handle;
-        const ChunkRecord* const record = catalog_.chunks(ShardId(shard))->Find(sequence);
-        const uint8_t flags = record == nullptr ? 0 : record->FlagsOf(kServer);
+        const auto record = catalog_.chunks(ShardId(shard))->Get(sequence);
+        const uint8_t flags = record.has_value() ? record->FlagsOf(kServer) : 0;
         if (!facts.has_value()) {
           ASSERT_EQ(flags & ChunkRecord::kLiveViewMask, 0) << handle;
           continue;
         }
         ASSERT_EQ(held->length_bytes, facts->length_bytes) << handle;
         ASSERT_EQ(held->corrupt, facts->state == ReplicaState::kCorrupt) << handle;
-        const bool fits = record != nullptr && record->length_bytes() == facts->length_bytes;
+        const bool fits = record.has_value() && record->length_bytes() == facts->length_bytes;
         ASSERT_EQ((flags & ChunkRecord::kLive) != 0, fits && facts->state != ReplicaState::kCorrupt)
             << handle;
         if ((flags & ChunkRecord::kVerified) != 0) {
@@ -171,12 +171,12 @@ class Pair {
     }
   }
   void ChunkAppears(ChunkHandle handle) {
-    if (catalog_.chunks(handle.shard())->Find(handle.sequence()) == nullptr) {
+    if (!catalog_.chunks(handle.shard())->Get(handle.sequence()).has_value()) {
       replicas_->OnChunkAdded(handle, catalog_.AddChunk(handle, {}));
     }
   }
   void ChunkGoes(ChunkHandle handle) {
-    if (ChunkRecord* const record = catalog_.chunks(handle.shard())->Find(handle.sequence())) {
+    if (const auto record = catalog_.chunks(handle.shard())->Get(handle.sequence())) {
       replicas_->OnChunkRemoved(handle, *record);
       catalog_.chunks(handle.shard())->Erase(handle.sequence());
     }

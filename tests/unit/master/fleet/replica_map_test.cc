@@ -100,8 +100,8 @@ class ReplicaMapTest : public ::testing::Test {
     for (const auto& page : server_.Full()) Take(page, t);
   }
   uint8_t Flags(uint64_t sequence, ServerIndex server = kA) {
-    const ChunkRecord* record = catalog_.chunks(kShard)->Find(sequence);
-    return record == nullptr ? 0 : record->FlagsOf(server);
+    const auto record = catalog_.chunks(kShard)->Get(sequence);
+    return record.has_value() ? record->FlagsOf(server) : 0;
   }
   bool Live(uint64_t sequence, ServerIndex server = kA) {
     return (Flags(sequence, server) & ChunkRecord::kLive) != 0;
@@ -502,7 +502,7 @@ TEST_F(ReplicaMapTest, AgreesWithTheServerThroughRandomHistories) {
           removed.push_back(s);
           break;
         case 3:  // the log learns of the chunk, or forgets it
-          if (ChunkRecord* record = table.Find(s)) {
+          if (const auto record = table.Get(s)) {
             replicas.OnChunkRemoved(Handle(s), *record);
             table.Erase(s);
           } else {

@@ -21,6 +21,7 @@
 #include "tests/support/local_log.h"
 #include "tests/support/sim_scheduler.h"
 #include "tests/support/status_matchers.h"
+#include "tests/unit/master/metadata/stored_chunk.h"
 
 namespace ballast::master {
 
@@ -412,14 +413,15 @@ class HeartbeatWorld : public ::testing::Test {
   }
   std::vector<uint32_t> Readable(ChunkHandle handle) {
     std::vector<uint32_t> servers;
-    for (const auto& l : member_.ReadableReplicas(handle, *machine_.FindChunk(handle))) {
+    for (const auto& l : member_.ReadableReplicas(handle, *StoredChunk(machine_, handle))) {
       servers.push_back(l.server_index());
     }
     return servers;
   }
   std::vector<uint32_t> Logged(ChunkHandle handle) {
     std::vector<uint32_t> servers;
-    for (ServerIndex s : machine_.FindChunk(handle)->LoggedServers()) servers.push_back(s.value());
+    for (ServerIndex s : StoredChunk(machine_, handle)->LoggedServers())
+      servers.push_back(s.value());
     return servers;
   }
   // Another term of this node.

@@ -60,7 +60,7 @@ class StripeMaintenanceTest : public StripeWorld {
     return TestMachine::Handle(*Chunks().ChunkOfFragment(fragment));
   }
   StripeLayout LayoutOf(ChunkHandle chunk) {
-    return Chunks().FindChunk(chunk.sequence())->stripe().value_or(StripeLayout());
+    return Chunks().GetChunk(chunk.sequence())->stripe().value_or(StripeLayout());
   }
   std::set<uint32_t> HoldersOfStripe(uint64_t first) {
     std::set<uint32_t> holders;

@@ -28,7 +28,7 @@ class StripeWorld : public HealingTest {
     SealObject(begun, sealed);
     for (uint32_t i = 0; i < 6; ++i) {
       const ChunkHandle handle = TestMachine::Handle(first + i);
-      const ChunkRecord& record = *machine_.FindChunk(handle);
+      const ChunkRecord record = *StoredChunk(machine_, handle);
       server(i + 1).Put(handle, {record.length_bytes(), record.crc32c().value, false});
     }
     CommitObject(begun);

@@ -41,12 +41,13 @@ class FragmentRepairTest : public ::testing::Test {
     for (size_t i = 0; i < letters.size(); ++i) cluster_.servers[i].domain = letters[i];
   }
   void Report(uint32_t index, uint32_t server, uint8_t flags = ChunkRecord::kLive) {
-    table_.Find(10 + index)->SetLiveFlags(ServerIndex(server), flags);
+    table_.Update(10 + index,
+                  [&](ChunkRecord& record) { record.SetLiveFlags(ServerIndex(server), flags); });
   }
   ChunkStatus Status(uint32_t index) {
     view_ = cluster_.View();
     return StatusOfChunk(view_, {&known_, nullptr, &table_}, FragmentHandle(index),
-                         *table_.Find(10 + index));
+                         *table_.Get(10 + index));
   }
   Assessment Assessed(uint32_t index) { return Assess(view_, Status(index)); }
   absl::StatusOr<PlannedCopy> Plan(uint32_t index) {

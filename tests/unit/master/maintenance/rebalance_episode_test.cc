@@ -56,14 +56,16 @@ class RebalanceEpisodeTest : public ::testing::Test {
     return steps;
   }
   void CarryOut(const PlannedMove& move) {
-    ChunkRecord* record = catalog_.chunks(move.handle.shard())->Find(move.handle.sequence());
-    ASSERT_NE(record, nullptr);
-    ASSERT_TRUE(record->FlagsOf(move.from) & ChunkRecord::kLive);
-    ASSERT_EQ(record->FlagsOf(move.to), 0);
-    catalog_.chunks(move.handle.shard())
-        ->ChangeLogged(move.handle.sequence(), {{move.to}}, {{move.from}});
-    record->SetLiveFlags(move.from, 0);
-    record->SetLiveFlags(move.to, ChunkRecord::kLive);
+    ChunkTable& table = *catalog_.chunks(move.handle.shard());
+    const auto before = table.Get(move.handle.sequence());
+    ASSERT_TRUE(before.has_value());
+    ASSERT_TRUE(before->FlagsOf(move.from) & ChunkRecord::kLive);
+    ASSERT_EQ(before->FlagsOf(move.to), 0);
+    table.ChangeLogged(move.handle.sequence(), {{move.to}}, {{move.from}});
+    table.Update(move.handle.sequence(), [&](ChunkRecord& record) {
+      record.SetLiveFlags(move.from, 0);
+      record.SetLiveFlags(move.to, ChunkRecord::kLive);
+    });
     servers_[move.from.value() - 1].used_bytes -= move.length_bytes;
     servers_[move.to.value() - 1].used_bytes += move.length_bytes;
   }

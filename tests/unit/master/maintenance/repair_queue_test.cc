@@ -114,7 +114,9 @@ TEST_F(RepairQueueTest, ANeedThatIsGoneIsForgottenAtTheNextLook) {
   Add(H(0, 1), 2, {S(1)});
   Step();
   EXPECT_TRUE(queue_.HasNeeds(NeedClass::kOneLeft, NeedClass::kOneLeft));
-  catalog_.chunks(ShardId(0))->Find(1)->SetLiveFlags(S(2), ChunkRecord::kLive);
+  catalog_.chunks(ShardId(0))->Update(1, [](ChunkRecord& record) {
+    record.SetLiveFlags(S(2), ChunkRecord::kLive);
+  });
   Step();
   EXPECT_FALSE(queue_.HasNeeds(NeedClass::kOneLeft, NeedClass::kSurplus));
   Add(H(0, 2), 2, {S(1)});

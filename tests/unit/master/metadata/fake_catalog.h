@@ -38,7 +38,7 @@ class FakeCatalog final : public ChunkCatalog {
     if (table == tables_.end()) {
       return HandleStanding::kNotOurs;
     }
-    if (table->second.Find(handle.sequence()) != nullptr || drafted.count(handle) > 0) {
+    if (table->second.Get(handle.sequence()).has_value() || drafted.count(handle) > 0) {
       return HandleStanding::kReferenced;
     }
     return handle.sequence() <= allocated_mark && handle.sequence() > quarantined_below

@@ -13,6 +13,7 @@
 #include "common/routing/shard_router.h"
 #include "gmock/gmock.h"
 #include "services/master/metadata/master_machine.h"
+#include "tests/unit/master/metadata/stored_chunk.h"
 
 namespace ballast::master {
 

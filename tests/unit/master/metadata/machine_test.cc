@@ -187,7 +187,7 @@ TEST(MachineTest, AnObserverSeesEveryChangeAndItsLiveViewStaysOutOfImages) {
     change.add_add_servers(7);
     m->Apply(command);
   }
-  EXPECT_EQ(watched.machine.FindChunk(watched.Handle(1))->FlagsOf(ServerIndex(9)),
+  EXPECT_EQ(StoredChunk(watched.machine, watched.Handle(1))->FlagsOf(ServerIndex(9)),
             ChunkRecord::kLive);
   EXPECT_EQ(plain.Images(), watched.Images());
   const std::string image = plain.machine.TakeImage("shard-00000");

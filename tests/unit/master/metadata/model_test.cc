@@ -315,7 +315,7 @@ void ExpectSameState(const ModelShard& model, const Shard& shard) {
     EXPECT_EQ(chunks, expected->second.chunks);
     EXPECT_EQ(object.wanted_replicas(), expected->second.wanted);
     for (uint64_t s : chunks) {
-      EXPECT_EQ(shard.chunks().Find(s)->wanted_replicas(), expected->second.wanted);
+      EXPECT_EQ(shard.chunks().Get(s)->wanted_replicas(), expected->second.wanted);
     }
     ++expected;
     return true;

@@ -204,9 +204,9 @@ TEST(ObjectsTest, LocationsChangeOnlyForChunksThatAreKnown) {
     for (uint32_t server : {9u, 0u, 65536u}) change.add_add_servers(server);
   }
   EXPECT_THAT(m.Apply(command), Succeeded());
-  EXPECT_THAT(m.machine.FindChunk(m.Handle(1))->LoggedServers(),
+  EXPECT_THAT(StoredChunk(m.machine, m.Handle(1))->LoggedServers(),
               ElementsAre(ServerIndex(2), ServerIndex(3), ServerIndex(9)));
-  EXPECT_EQ(m.machine.FindChunk(m.Handle(2)), nullptr);
+  EXPECT_FALSE(StoredChunk(m.machine, m.Handle(2)).has_value());
 }
 
 TEST(ObjectsTest, ATrimIsKeptUntilRevokedOrFinishedOrItsChunkGoes) {
@@ -225,7 +225,7 @@ TEST(ObjectsTest, ATrimIsKeptUntilRevokedOrFinishedOrItsChunkGoes) {
   apply(1, 2, &mlog::Command::mutable_finish_trim);
   EXPECT_FALSE(m.shard().trims().Contains(1, ServerIndex(1)));
   EXPECT_TRUE(m.shard().trims().Contains(1, ServerIndex(3)));
-  EXPECT_THAT(m.machine.FindChunk(m.Handle(1))->LoggedServers(),
+  EXPECT_THAT(StoredChunk(m.machine, m.Handle(1))->LoggedServers(),
               ElementsAre(ServerIndex(1), ServerIndex(3)));
   m.Delete("k");
   m.now_ms += TestMachine::kGraceMs;

@@ -47,12 +47,12 @@ TEST_F(SetReplicationTest, ChangesAnObjectAndItsChunksAndNothingElse) {
   const uint64_t generation = m_.PutChunks("a", {100, 100, 7}).generation();  // sequences 1 to 3
   m_.PutChunks("b", {5});                                                     // 4
   const uint64_t draft = m_.Write("a", {9}).first;                            // 5
-  const ChunkRecord before = *m_.machine.FindChunk(m_.Handle(2));
+  const ChunkRecord before = *StoredChunk(m_.machine, m_.Handle(2));
   EXPECT_THAT(Set("a", 5), Succeeded());
   EXPECT_EQ(WantedOf("a"), 5u);
   EXPECT_EQ(WantedOf("b"), 3u);
   EXPECT_THAT(Chunks(), ElementsAre(Pair(1, 5), Pair(2, 5), Pair(3, 5), Pair(4, 3), Pair(5, 3)));
-  const ChunkRecord after = *m_.machine.FindChunk(m_.Handle(2));
+  const ChunkRecord after = *StoredChunk(m_.machine, m_.Handle(2));
   EXPECT_EQ(after.length_bytes(), before.length_bytes());
   EXPECT_EQ(after.crc32c(), before.crc32c());
   EXPECT_EQ(after.LoggedServers(), before.LoggedServers());
@@ -69,10 +69,11 @@ TEST_F(SetReplicationTest, DoomedChunksKeepWhatWasWanted) {
 
 TEST_F(SetReplicationTest, LiveFlagsStay) {
   m_.PutChunks("a", {100});
-  m_.machine.FindLive(m_.Handle(1))
-      ->SetLiveFlags(ServerIndex(9), ChunkRecord::kLive | ChunkRecord::kVerified);
+  m_.machine.LiveChunks(ShardId(0))->Update(1, [](ChunkRecord& record) {
+    record.SetLiveFlags(ServerIndex(9), ChunkRecord::kLive | ChunkRecord::kVerified);
+  });
   EXPECT_THAT(Set("a", 2), Succeeded());
-  EXPECT_EQ(m_.machine.FindChunk(m_.Handle(1))->FlagsOf(ServerIndex(9)),
+  EXPECT_EQ(StoredChunk(m_.machine, m_.Handle(1))->FlagsOf(ServerIndex(9)),
             ChunkRecord::kLive | ChunkRecord::kVerified);
 }
 
@@ -133,7 +134,7 @@ TEST_F(SetReplicationTest, ImagesAndRestoresKeepIt) {
     EXPECT_EQ(other.TakeImage(name), m_.machine.TakeImage(name)) << name;
   }
   EXPECT_EQ((*other.FindObject("a"))->wanted_replicas(), 5u);
-  EXPECT_EQ(other.FindChunk(m_.Handle(3))->wanted_replicas(), 5u);
+  EXPECT_EQ(StoredChunk(other, m_.Handle(3))->wanted_replicas(), 5u);
 }
 
 }  // namespace

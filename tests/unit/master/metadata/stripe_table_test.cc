@@ -116,7 +116,6 @@ class TableBesideModel {
         if (rng_.OneIn(2)) Sweep(stored, stored + rng_.Below(40));
         break;
       case 7:
-        pointers_.clear();
         table_.Shrink();
         break;
       case 8:
@@ -127,7 +126,6 @@ class TableBesideModel {
     }
     Compare(sequence - std::min(sequence, rng_.Below(8)), sequence + rng_.Below(12));
     ComparePoint(rng_.OneIn(2) ? sequence : AnySequence());
-    for (const auto& [at, record] : pointers_) EXPECT_EQ(PlainRecord::Of(*record), model_.at(at));
   }
 
   void Finish() {
@@ -182,7 +180,6 @@ class TableBesideModel {
     EXPECT_TRUE(table_.Erase(sequence));
     model_.erase(sequence);
     owners_.erase(sequence);
-    pointers_.erase(sequence);
   }
   void AddChunk() {
     const uint64_t chunk = FreeRun(1);
@@ -222,12 +219,7 @@ class TableBesideModel {
       const ServerIndex server = AnyServer(ChunkRecord::kSlots);
       const uint8_t flags = kFlags[rng_.Below(std::size(kFlags))];
       model_[sequence].SetFlags(server, ChunkRecord::kLogged, flags);
-      if (owners_.contains(sequence) && rng_.OneIn(4)) {
-        pointers_.try_emplace(sequence, table_.Find(sequence))
-            .first->second->SetLiveFlags(server, flags);
-      } else {
-        table_.Update(sequence, [&](ChunkRecord& record) { record.SetLiveFlags(server, flags); });
-      }
+      table_.Update(sequence, [&](ChunkRecord& record) { record.SetLiveFlags(server, flags); });
     }
   }
   void ChangeLogged(uint64_t sequence) {
@@ -251,8 +243,6 @@ class TableBesideModel {
     table_.ForEachOn(server, begin, end, [&](uint64_t sequence, ChunkRecord& record) {
       seen.push_back(sequence);
       ComparePoint(end + rng_.Below(3000));
-      if (owners_.contains(sequence) && rng_.OneIn(4))
-        pointers_.try_emplace(sequence, table_.Find(sequence));
       record.SetLiveFlags(server, 0);
     });
     EXPECT_EQ(seen, expected);
@@ -331,8 +321,7 @@ class TableBesideModel {
   Rng rng_;
   ChunkTable table_;
   std::map<uint64_t, PlainRecord> model_;
-  std::map<uint64_t, uint64_t> owners_;        // by fragment
-  std::map<uint64_t, ChunkRecord*> pointers_;  // from Find, to fragments
+  std::map<uint64_t, uint64_t> owners_;  // by fragment
   uint32_t epoch_ = 0;
   std::unique_ptr<ChunkCut> cut_;
   Listing at_cut_;
@@ -412,7 +401,9 @@ TEST_F(StripeMemoryTest, ASecondHolderTakesAFewBytesUntilItIsGone) {
   EXPECT_LE(BytesPerStripe(), before + 7);
   for (uint64_t i = 0; i < kStripes; ++i) {
     table_.ChangeLogged(7 * i + 2, {}, {ServerIndex(kServerIndexMax)});
-    table_.Update(7 * i + 2, [](ChunkRecord& record) { record.ClearLiveView(); });
+    table_.Update(7 * i + 2, [](ChunkRecord& record) {
+      record.SetLiveFlags(ServerIndex(kServerIndexMax), 0);
+    });
   }
   EXPECT_EQ(BytesPerStripe(), before);
 }

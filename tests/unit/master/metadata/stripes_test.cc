@@ -63,8 +63,8 @@ class ShardStripesTest : public ::testing::Test {
     mlog::Command command;
     auto& op = *command.mutable_convert_chunk();
     op.set_handle(chunk);
-    op.set_if_first_fragment(table().FindChunk(chunk)->stripe().value_or(StripeLayout()).first);
-    op.set_if_wanted_replicas(table().FindChunk(chunk)->wanted_replicas());
+    op.set_if_first_fragment(table().GetChunk(chunk)->stripe().value_or(StripeLayout()).first);
+    op.set_if_wanted_replicas(table().GetChunk(chunk)->wanted_replicas());
     *op.mutable_stripe() =
         SampleStripe(Reserve(profile.fragments() + 1).allocated().first_sequence(), profile);
     return command;
@@ -119,13 +119,13 @@ class ShardStripesTest : public ::testing::Test {
 
 TEST_F(ShardStripesTest, EachFragmentIsARecordWithItsOwnChecksumAndOneReplica) {
   ASSERT_EQ(Put("k", {4, 2}), 1u);
-  EXPECT_EQ(table().Find(1), nullptr);
-  EXPECT_EQ(table().FindChunk(1)->stripe()->first, 2u);
-  EXPECT_THAT(table().FindChunk(1)->LoggedServers(), IsEmpty());
+  EXPECT_FALSE(table().Get(1).has_value());
+  EXPECT_EQ(table().GetChunk(1)->stripe()->first, 2u);
+  EXPECT_THAT(table().GetChunk(1)->LoggedServers(), IsEmpty());
   uint32_t index = 0;
   uint64_t bytes = 0;
   for (const std::string& fragment : ::ballast::testing::FragmentsOf(SampleChunk(), {4, 2})) {
-    const ChunkRecord& record = *table().Find(2 + index);
+    const ChunkRecord record = *table().Get(2 + index);
     EXPECT_EQ(record.length_bytes(), fragment.size());
     EXPECT_EQ(record.crc32c(), ComputeCrc32c(fragment));
     EXPECT_EQ(record.wanted_replicas(), 1u);
@@ -267,8 +267,8 @@ TEST_F(ShardStripesTest, TheOldLayoutBecomesGarbageExactlyWhenTheNewOneIsLogged)
   ASSERT_THAT(m_.Apply(ConversionOf(1, {})), Succeeded());
   EXPECT_EQ(Standings(), "ggggggggggrg") << "the old handle is never used again";
   EXPECT_EQ(CountsOf(table()), "1 chunks, 1 stored, 1 of 1+0");
-  EXPECT_EQ(table().Find(11)->wanted_replicas(), 3u);
-  EXPECT_THAT(table().Find(11)->LoggedServers(), ElementsAre(ServerIndex(1), ServerIndex(2)));
+  EXPECT_EQ(table().Get(11)->wanted_replicas(), 3u);
+  EXPECT_THAT(table().Get(11)->LoggedServers(), ElementsAre(ServerIndex(1), ServerIndex(2)));
   EXPECT_EQ(table().length_sum(), kSampleBytes);
   EXPECT_EQ((*m_.machine.FindObject("k"))->generation(), generation);
   EXPECT_THAT(m_.shard().reserved(), IsEmpty());
@@ -344,7 +344,7 @@ TEST_F(ShardStripesTest, TrimsAndLocationsOfAnOldLayoutEndWithIt) {
     const std::string before = Standings();
     m_.Apply(locate);
     EXPECT_EQ(Standings(), before);
-    EXPECT_THAT(table().FindChunk(1)->LoggedServers(), IsEmpty());
+    EXPECT_THAT(table().GetChunk(1)->LoggedServers(), IsEmpty());
   }
 }
 
@@ -357,9 +357,9 @@ TEST_F(ShardStripesTest, SetReplicationReachesReplicasButNoFragmentOfACodedChunk
     command.mutable_set_replication()->set_key("k");
     command.mutable_set_replication()->set_wanted_replicas(replicas);
     EXPECT_THAT(m_.Apply(command), Succeeded());
-    EXPECT_EQ(table().FindChunk(1)->wanted_replicas(), replicas);
+    EXPECT_EQ(table().GetChunk(1)->wanted_replicas(), replicas);
     EXPECT_OK(ImportChanged([](auto&) {}));
-    return table().Find(table().FindChunk(1)->stripe()->first)->wanted_replicas();
+    return table().Get(table().GetChunk(1)->stripe()->first)->wanted_replicas();
   };
   EXPECT_EQ(set(5), 1u);
   ASSERT_THAT(m_.Apply(ConversionOf(1, {})), Succeeded());

@@ -121,12 +121,12 @@ TEST(ChunkTableTest, KeepsFactsAtTheirBounds) {
   table.Insert(1, kFacts, {});
   table.Insert(ChunkHandle::kSequenceMax, ChunkFacts{1, Crc32c{0}, 1},
                {ServerIndex(65535), ServerIndex(1)});
-  EXPECT_EQ(table.Find(1)->facts(), kFacts);
-  const ChunkRecord& last = *table.Find(ChunkHandle::kSequenceMax);
+  EXPECT_EQ(table.Get(1)->facts(), kFacts);
+  const ChunkRecord last = *table.Get(ChunkHandle::kSequenceMax);
   EXPECT_EQ(last.facts(), (ChunkFacts{1, Crc32c{0}, 1}));
   EXPECT_THAT(last.LoggedServers(), ElementsAre(ServerIndex(1), ServerIndex(65535)));
-  EXPECT_EQ(table.Find(2), nullptr);
-  EXPECT_EQ(table.Find(5000), nullptr);
+  EXPECT_FALSE(table.Get(2).has_value());
+  EXPECT_FALSE(table.Get(5000).has_value());
 }
 
 TEST(ChunkTableTest, VisitsRangesInOrder) {
@@ -146,11 +146,11 @@ TEST(ChunkTableTest, LogsAtMostFiveServersAndDropsBeforeItAdds) {
   const ServerList six = {ServerIndex(1), ServerIndex(2), ServerIndex(3),
                           ServerIndex(4), ServerIndex(5), ServerIndex(6)};
   table.Insert(1, kFacts, six);
-  EXPECT_EQ(table.Find(1)->LoggedServers().size(), 5u);
+  EXPECT_EQ(table.Get(1)->LoggedServers().size(), 5u);
   EXPECT_FALSE(table.ChangeLogged(1, {ServerIndex(6)}, {ServerIndex(7)}));
   EXPECT_TRUE(table.ChangeLogged(1, {ServerIndex(6)}, {ServerIndex(1)}));
-  EXPECT_EQ(table.Find(1)->FlagsOf(ServerIndex(1)), 0);
-  EXPECT_EQ(table.Find(1)->FlagsOf(ServerIndex(6)), ChunkRecord::kLogged);
+  EXPECT_EQ(table.Get(1)->FlagsOf(ServerIndex(1)), 0);
+  EXPECT_EQ(table.Get(1)->FlagsOf(ServerIndex(6)), ChunkRecord::kLogged);
 }
 
 TEST(ChunkTableTest, LiveFlagsComeAndGoWithoutTouchingTheLoggedOnes) {
@@ -162,7 +162,7 @@ TEST(ChunkTableTest, LiveFlagsComeAndGoWithoutTouchingTheLoggedOnes) {
   EXPECT_EQ(record.CountWith(ChunkRecord::kLogged), 2);
   table.ChangeLogged(1, {}, {ServerIndex(2)});
   EXPECT_EQ(record.FlagsOf(ServerIndex(2)), ChunkRecord::kLive | ChunkRecord::kVerified);
-  record.ClearLiveView();
+  for (const uint32_t server : {1, 2, 9}) record.SetLiveFlags(ServerIndex(server), 0);
   EXPECT_EQ(record.FlagsOf(ServerIndex(2)), 0);
   EXPECT_EQ(record.FlagsOf(ServerIndex(9)), 0);
   EXPECT_EQ(record.FlagsOf(ServerIndex(1)), ChunkRecord::kLogged);

@@ -11,7 +11,7 @@ namespace {
 class DefaultReplicasTest : public ObjectWorld {
  protected:
   uint32_t Wanted(const std::string& key) {
-    EXPECT_EQ(machine_.FindChunk(FirstChunk(key))->wanted_replicas(),
+    EXPECT_EQ(StoredChunk(machine_, FirstChunk(key))->wanted_replicas(),
               ObjectAt(key).wanted_replicas());
     return ObjectAt(key).wanted_replicas();
   }
@@ -118,8 +118,8 @@ TEST_F(DefaultReplicasTest, AnOpenUploadFollowsTheSetting) {
   const ChunkHandle requested = LeaveUploadOpen(key, kExplicit);
   for (const uint32_t replicas : {3, 1}) {
     SetDefault(replicas);
-    EXPECT_EQ(machine_.FindChunk(follows)->wanted_replicas(), replicas);
-    EXPECT_EQ(machine_.FindChunk(requested)->wanted_replicas(), 2u);
+    EXPECT_EQ(StoredChunk(machine_, follows)->wanted_replicas(), replicas);
+    EXPECT_EQ(StoredChunk(machine_, requested)->wanted_replicas(), 2u);
   }
   MasterMachine restored(GroupId(1), kShards);
   for (const std::string& name : machine_.ImageNames()) {
@@ -134,7 +134,7 @@ TEST_F(DefaultReplicasTest, AnOpenUploadFollowsItsBucket) {
   protection.set_failures(2);
   SetRegistry();
   sim_.RunFor(absl::Seconds(70));
-  EXPECT_EQ(machine_.FindChunk(chunk)->wanted_replicas(), 3u);
+  EXPECT_EQ(StoredChunk(machine_, chunk)->wanted_replicas(), 3u);
 }
 
 TEST_F(DefaultReplicasTest, AnOpenWriteKeepsTheReplicasThatItsClientRequires) {
@@ -199,8 +199,8 @@ TEST_F(DefaultReplicasTest, DeletedObjectsFollowTheSettingAndAreRestoredWithIt) 
   for (const uint32_t replicas : {1, 3}) {
     SetDefault(replicas);
     for (const ChunkHandle chunk : chunks)
-      ASSERT_EQ(machine_.FindChunk(chunk)->wanted_replicas(), replicas);
-    EXPECT_EQ(machine_.FindChunk(requested)->wanted_replicas(), 1u);
+      ASSERT_EQ(StoredChunk(machine_, chunk)->wanted_replicas(), replicas);
+    EXPECT_EQ(StoredChunk(machine_, requested)->wanted_replicas(), 1u);
     uint64_t disk_bytes = 0;
     for (const auto& [position, entry] : machine_.FindShard(ShardId(0))->doomed().entries())
       disk_bytes += DoomedList::DiskBytes(entry);

@@ -22,7 +22,7 @@ class StripeCensusTest : public StripeWorld {
 
   void Hold(uint32_t index, uint32_t holder, bool corrupt = false) {
     const ChunkHandle handle = TestMachine::Handle(2 + index);
-    const ChunkRecord& record = *machine_.FindChunk(handle);
+    const ChunkRecord record = *StoredChunk(machine_, handle);
     server(holder).Put(handle, {record.length_bytes(), record.crc32c().value, corrupt});
     server(holder).Beat(kShards);
     sim_.RunFor(absl::Milliseconds(10));
