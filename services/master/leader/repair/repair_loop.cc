@@ -5,7 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/types/cluster/server_place.h"
@@ -415,9 +414,7 @@ RepairQueue::Verdict RepairLoop::Block(ChunkHandle handle, const absl::Status& w
     Blocked& blocked = blocked_[handle];
     blocked = {round_, std::string(why.message()), leader_.Now() + pause, {}};
     // Reports merge equal reasons, and a target's refusal has byte counts, which the log keeps.
-    if (ReasonOf(why) == v1::REASON_NO_SPACE && absl::StrContains(why.message(), "no space for")) {
-      blocked.why = "no eligible disk has enough space";
-    }
+    if (ReasonOf(why) == v1::REASON_NO_SPACE) blocked.why = "no eligible disk has enough space";
     if (const std::optional<ChunkStatus> chunk = leader_.fleet.FindSettledChunk(handle)) {
       for (const ReplicaStatus& replica : chunk->replicas) {
         if (replica.draining) blocked.draining.push_back(replica.server);
