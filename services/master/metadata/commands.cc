@@ -80,6 +80,17 @@ ReplicaSource SourceOfRequested(uint32_t wanted_replicas) {
   return wanted_replicas == 0 ? mlog::REPLICA_SOURCE_DEFAULT : mlog::REPLICA_SOURCE_EXPLICIT;
 }
 
+// What all commands have that store a new object at a key.
+template <typename Request, typename Op>
+void CopyReplacement(const Request& request, const CommandContext& context, mlog::Command& command,
+                     Op& op) {
+  CopyPrecondition(request, command, op);
+  op.set_modified_unix_ms(context.wall_unix_ms);
+  op.set_grace_ms(context.grace_ms);
+  command.mutable_undo()->set_default_window_ms(context.grace_ms);
+  CopyNewVersion(request.new_version(), command);
+}
+
 }  // namespace
 
 absl::StatusOr<MetadataList> CheckedMetadata(
@@ -154,12 +165,8 @@ mlog::Command ToCommand(ShardId shard, const v1::PutInlineRequest& request,
   op.set_key(request.key());
   op.set_value(request.value());
   op.set_crc32c(request.crc32c());
-  CopyPrecondition(request, command, op);
   CopyMetadata(request.metadata(), *op.mutable_metadata());
-  op.set_modified_unix_ms(context.wall_unix_ms);
-  op.set_grace_ms(context.grace_ms);
-  command.mutable_undo()->set_default_window_ms(context.grace_ms);
-  CopyNewVersion(request.new_version(), command);
+  CopyReplacement(request, context, command, op);
   return command;
 }
 
@@ -254,12 +261,8 @@ mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
   op.set_crc32c(request.crc32c());
   op.set_chunk_count(request.chunk_count());
   *op.mutable_part_ids() = request.part_ids();
-  CopyPrecondition(request, command, op);
   CopyMetadata(request.metadata(), *op.mutable_metadata());
-  op.set_modified_unix_ms(context.wall_unix_ms);
-  op.set_grace_ms(context.grace_ms);
-  command.mutable_undo()->set_default_window_ms(context.grace_ms);
-  CopyNewVersion(request.new_version(), command);
+  CopyReplacement(request, context, command, op);
   return command;
 }
 
@@ -270,11 +273,7 @@ mlog::Command ToCommand(ShardId shard, const v1::RestoreDeletedRequest& request,
   mlog::RestoreDeleted& op = *command.mutable_restore_deleted();
   op.set_key(request.key());
   op.set_generation(request.generation());
-  CopyPrecondition(request, command, op);
-  op.set_modified_unix_ms(context.wall_unix_ms);
-  op.set_grace_ms(context.grace_ms);
-  command.mutable_undo()->set_default_window_ms(context.grace_ms);
-  CopyNewVersion(request.new_version(), command);
+  CopyReplacement(request, context, command, op);
   return command;
 }
 

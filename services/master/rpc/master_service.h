@@ -210,6 +210,10 @@ class MasterService final : public v1::Master::CallbackService {
   template <typename MakeCommand, typename Fill>
   Reactor* Mutate(Context* context, const absl::Status& checked, MakeCommand make_command,
                   Fill fill);
+  // Mutate for a request about one key, whose command needs the settings. `allowed`: the caller's access.
+  template <typename Request, typename Fill>
+  Reactor* MutateKey(Context* context, const Request& request, const absl::Status& allowed,
+                     Fill fill);
   template <typename Fill>
   void Propose(mlog::Command command, UnaryAnswer answer, Fill fill);
 

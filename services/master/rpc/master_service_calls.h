@@ -10,7 +10,9 @@
 #include "services/master/leader/objects/prefetch_plan.h"
 #include "services/master/leader/objects/write_replies.h"
 #include "services/master/maintenance/request_weight.h"
+#include "services/master/metadata/commands.h"
 #include "services/master/metadata/objects/encryption_rules.h"
+#include "services/master/metadata/requests.h"
 #include "services/master/rpc/master_service.h"
 
 // The ways a call of MasterService goes, for the files that hold its methods.
@@ -130,6 +132,18 @@ grpc::ServerUnaryReactor* MasterService::Mutate(Context* context, const absl::St
                         Propose(std::move(command), std::move(loaded), std::move(fill));
                       });
       });
+}
+
+template <typename Request, typename Fill>
+grpc::ServerUnaryReactor* MasterService::MutateKey(Context* context, const Request& request,
+                                                   const absl::Status& allowed, Fill fill) {
+  absl::Status checked = Check(request, machine_.shard_count());
+  checked.Update(CheckSettingsKnown());
+  checked.Update(allowed);
+  return Mutate(
+      context, checked,
+      [&] { return ToCommand(machine_.ShardOf(request.key()), request, ContextNow()); },
+      std::move(fill));
 }
 
 }  // namespace ballast::master

@@ -91,17 +91,12 @@ grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
 grpc::ServerUnaryReactor* MasterService::UpdateMetadata(Context* context,
                                                         const v1::UpdateMetadataRequest* request,
                                                         v1::UpdateMetadataResponse* response) {
-  absl::Status checked = Check(*request, machine_.shard_count());
-  checked.Update(CheckSettingsKnown());
-  checked.Update(CheckMayChange(*context, request->key()));
-  return Mutate(
-      context, checked,
-      [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
-      [response](const mlog::Result& result) {
-        response->set_generation(result.generation());
-        response->set_version_id(result.version_id());
-        return absl::OkStatus();
-      });
+  return MutateKey(context, *request, CheckMayChange(*context, request->key()),
+                   [response](const mlog::Result& result) {
+                     response->set_generation(result.generation());
+                     response->set_version_id(result.version_id());
+                     return absl::OkStatus();
+                   });
 }
 
 grpc::ServerUnaryReactor* MasterService::RaiseWriteEpoch(Context* context,
@@ -148,16 +143,11 @@ grpc::ServerUnaryReactor* MasterService::ListDeleted(Context* context,
 grpc::ServerUnaryReactor* MasterService::RestoreDeleted(Context* context,
                                                         const v1::RestoreDeletedRequest* request,
                                                         v1::RestoreDeletedResponse* response) {
-  absl::Status checked = Check(*request, machine_.shard_count());
-  checked.Update(CheckSettingsKnown());
-  return Mutate(
-      context, checked,
-      [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
-      [response](const mlog::Result& result) {
-        response->set_generation(result.generation());
-        response->set_version_id(result.version_id());
-        return absl::OkStatus();
-      });
+  return MutateKey(context, *request, absl::OkStatus(), [response](const mlog::Result& result) {
+    response->set_generation(result.generation());
+    response->set_version_id(result.version_id());
+    return absl::OkStatus();
+  });
 }
 
 grpc::ServerUnaryReactor* MasterService::GetHistory(Context* context,

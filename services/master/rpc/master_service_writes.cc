@@ -32,16 +32,11 @@ grpc::ServerUnaryReactor* MasterService::PutInline(Context* context,
 grpc::ServerUnaryReactor* MasterService::DeleteObject(Context* context,
                                                       const v1::DeleteObjectRequest* request,
                                                       v1::DeleteObjectResponse* response) {
-  absl::Status checked = Check(*request, machine_.shard_count());
-  checked.Update(CheckSettingsKnown());
-  checked.Update(CheckMayDelete(*context, *request));
-  return Mutate(
-      context, checked,
-      [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
-      [response](const mlog::Result& result) {
-        FillDeleted(result, *response);
-        return absl::OkStatus();
-      });
+  return MutateKey(context, *request, CheckMayDelete(*context, *request),
+                   [response](const mlog::Result& result) {
+                     FillDeleted(result, *response);
+                     return absl::OkStatus();
+                   });
 }
 
 grpc::ServerUnaryReactor* MasterService::BeginWrite(Context* context,
@@ -138,16 +133,11 @@ grpc::ServerUnaryReactor* MasterService::SealChunks(Context* context,
 grpc::ServerUnaryReactor* MasterService::CommitObject(Context* context,
                                                       const v1::CommitObjectRequest* request,
                                                       v1::CommitObjectResponse* response) {
-  absl::Status checked = Check(*request, machine_.shard_count());
-  checked.Update(CheckSettingsKnown());
-  checked.Update(CheckMayChange(*context, request->key()));
-  return Mutate(
-      context, checked,
-      [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
-      [response](const mlog::Result& result) {
-        FillCommitted(result, *response);
-        return absl::OkStatus();
-      });
+  return MutateKey(context, *request, CheckMayChange(*context, request->key()),
+                   [response](const mlog::Result& result) {
+                     FillCommitted(result, *response);
+                     return absl::OkStatus();
+                   });
 }
 
 grpc::ServerUnaryReactor* MasterService::AbortWrite(Context* context,

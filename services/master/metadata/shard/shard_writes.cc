@@ -20,6 +20,20 @@ namespace ballast::master {
 
 namespace {
 
+// `op` is a BeginWrite or a BeginUpload.
+template <typename Op>
+Draft NewDraft(DraftId id, const Op& op, uint64_t now_ms) {
+  Draft draft;
+  draft.id = id;
+  draft.key = op.key();
+  draft.wanted_replicas = op.wanted_replicas();
+  draft.replica_source = op.replica_source();
+  draft.required_replicas = op.required_replicas();
+  draft.renewed_ms = now_ms;
+  draft.expiry_ms = op.expiry_ms();
+  return draft;
+}
+
 mlog::Result DescribeDraft(const Draft& draft) {
   mlog::Result result;
   result.set_draft_id(draft.id.value());
@@ -116,14 +130,7 @@ mlog::Result Shard::BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now
       !CanAllocate(op.chunk_count() + op.fragment_count())) {
     return TooManyDrafts();
   }
-  Draft fresh;
-  fresh.id = DraftId(ChunkHandle(id_, ++last_draft_).value());
-  fresh.key = op.key();
-  fresh.wanted_replicas = op.wanted_replicas();
-  fresh.replica_source = op.replica_source();
-  fresh.required_replicas = op.required_replicas();
-  fresh.renewed_ms = now_ms;
-  fresh.expiry_ms = op.expiry_ms();
+  Draft fresh = NewDraft(DraftId(ChunkHandle(id_, ++last_draft_).value()), op, now_ms);
   if (upload != nullptr) {
     fresh.upload = upload->id;
     fresh.part_number = op.part_number();
@@ -409,14 +416,7 @@ mlog::Result Shard::BeginUpload(const mlog::Command::BeginUpload& op, uint64_t n
   absl::StatusOr<MetadataList> metadata = CheckedMetadata(op.metadata());
   if (!metadata.ok()) return Refusal(metadata.status());
   if (drafts_.size() >= kDraftsPerShardMax) return TooManyDrafts();
-  Draft fresh;
-  fresh.id = DraftId(ChunkHandle(id_, ++last_draft_).value());
-  fresh.key = op.key();
-  fresh.wanted_replicas = op.wanted_replicas();
-  fresh.replica_source = op.replica_source();
-  fresh.required_replicas = op.required_replicas();
-  fresh.renewed_ms = now_ms;
-  fresh.expiry_ms = op.expiry_ms();
+  Draft fresh = NewDraft(DraftId(ChunkHandle(id_, ++last_draft_).value()), op, now_ms);
   fresh.upload = fresh.id;
   fresh.metadata = *std::move(metadata);
   fresh.modified_unix_ms = op.begun_unix_ms();
