@@ -117,7 +117,7 @@ v1::master_log::Command Conversion::Command() const {
   op.set_if_first_fragment(task_.old_first_fragment);
   op.set_if_wanted_replicas(task_.facts.wanted_replicas);
   v1::master_log::SealedStripe& stripe = *op.mutable_stripe();
-  *stripe.mutable_layout() = ToLogged({first_fragment_, task_.profile});
+  *stripe.mutable_layout() = ToLogged(StripeLayout{first_fragment_, task_.profile});
   for (const uint32_t crc32c : Checksums()) stripe.add_crc32c(crc32c);
   for (const ServerIndex server : task_.servers) stripe.add_server_indexes(server.value());
   return command;

@@ -452,7 +452,7 @@ TEST_F(ShardStripesTest, AnImageWithAnInconsistentStripeOrAnUnknownCodecIsRefuse
       {"no such fragments", [](auto&, auto& l) { l.set_first_fragment(1000); }},
       {"a coded fragment",
        [](auto&, auto& l) {
-         const auto coded = ToLogged({1, {}});
+         const auto coded = ToLogged(StripeLayout{1, {}});
          l = coded;
        }},
       {"fragments of nothing", [](auto& p, auto&) { p.mutable_coded()->RemoveLast(); }},
