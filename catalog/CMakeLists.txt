@@ -6,8 +6,8 @@ ballast_library(catalog_logic
     config/integration_rules.cc config/minio_config.cc
     documents/acl.cc documents/cors.cc documents/encryption_setting.cc documents/interim_policy.cc
     documents/lifecycle_rules.cc documents/notification_rules.cc documents/object_lock.cc
-    documents/replication_rules.cc documents/setting_table.cc documents/tags.cc documents/undo_window_text.cc
-    documents/website.cc
+    documents/replication_rules.cc documents/setting_plan.cc documents/setting_table.cc documents/tags.cc
+    documents/undo_window_text.cc documents/website.cc
     identity/access_keys.cc identity/key_findings.cc identity/named_policies.cc identity/session_epoch.cc
     identity/users.cc
     keys/envelope.cc keys/frames.cc keys/key_ring.cc keys/wrapped_nodes.cc

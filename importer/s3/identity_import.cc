@@ -21,13 +21,13 @@
 #include "admin/minio/encrypted_body.h"
 #include "catalog/config/integration_rules.h"
 #include "catalog/config/minio_config.h"
+#include "catalog/documents/setting_plan.h"
 #include "catalog/policy/policy.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "importer/s3/store_import.h"
 #include "protos/admin_integrations.pb.h"
 #include "replication/transfer/remote_store.h"
-#include "replication/transfer/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -307,7 +307,8 @@ class IdentityImport {
     for (Identities::Policy& wanted : *all.mutable_policies()) {
       const api::NamedPolicy* stored = found[wanted.name()];
       if (stored == nullptr) continue;
-      if (IsSameSetting(wanted.policy(), stored->policy())) wanted.set_policy(stored->policy());
+      if (setting::IsEquivalent(wanted.policy(), stored->policy()))
+        wanted.set_policy(stored->policy());
       if (stored->built_in() && stored->users().empty() && stored->groups().empty()) {
         replaceable_.emplace("policy", wanted.name());
       }

@@ -15,6 +15,7 @@
 #include "catalog/documents/interim_policy.h"
 #include "catalog/documents/notification_rules.h"
 #include "catalog/documents/object_lock.h"
+#include "catalog/documents/setting_plan.h"
 #include "catalog/documents/setting_table.h"
 #include "catalog/policy/grants.h"
 #include "catalog/policy/policy.h"
@@ -60,7 +61,7 @@ absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
   if (row.text() == &Bucket::encryption) RETURN_IF_ERROR(FitEncryption(job, wanted.text, found));
   const bool has_barriers = is_policy && found != WithoutBarriers(found);
   if (has_barriers) found = WithoutBarriers(found);
-  if (IsSameSetting(wanted.text, found)) {
+  if (setting::IsEquivalent(wanted.text, found)) {
     if (has_barriers) RETURN_IF_ERROR(WriteSetting(job, row.subresource, found));
     NoteImportedSetting(job, row.subresource, found);
     return absl::OkStatus();
@@ -253,7 +254,7 @@ absl::Status PrepareNewBucket(BucketJob& job, const std::string& acl) {
 // Closes it if public ACLs, or a policy that is going to be replaced, could publish what the source does not.
 absl::Status CloseExistingBucket(const BucketJob& job, const std::string& own, bool has_acls) {
   ASSIGN_OR_RETURN(const std::optional<std::string> policy, ReadSourcePolicy(job));
-  if (policy.has_value() && IsSameSetting(*policy, own)) return absl::OkStatus();
+  if (policy.has_value() && setting::IsEquivalent(*policy, own)) return absl::OkStatus();
   const bool is_replaced = job.replaces_policy && !policy.value_or("").empty();
   if (!own.empty() && !is_replaced) return absl::OkStatus();
   const bool exposes = (has_acls && (!policy.has_value() || MayDeny(*policy) || MayDeny(own))) ||
@@ -318,7 +319,7 @@ absl::Status CopyDenies(const BucketJob& job) {
   if (!binds_users) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::string stored, ReadSetting(job, job.destination, "policy"));
   const std::string own = WithoutBarriers(stored);
-  if (!own.empty() && (!job.replaces_policy || IsSameSetting(*policy, own)))
+  if (!own.empty() && (!job.replaces_policy || setting::IsEquivalent(*policy, own)))
     return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto accounts, ImportersAccounts(job));
   if (stored == WithBarrier("", job.bucket, kNewBucketBarrier, accounts)) return absl::OkStatus();
@@ -471,8 +472,8 @@ constexpr size_t kSettingDigestBytes = 12;
 
 std::string DigestOfSetting(const std::string& document) {
   if (document.empty()) return "";
-  return absl::BytesToHexString(
-      security::HmacSha256("origin", CanonicalSetting(document)).substr(0, kSettingDigestBytes));
+  return absl::BytesToHexString(security::HmacSha256("origin", setting::CanonicalForm(document))
+                                    .substr(0, kSettingDigestBytes));
 }
 
 // False before the first import.
@@ -496,7 +497,7 @@ std::set<std::string> AllowsOf(const std::string& policy) {
   for (nlohmann::json statement : given.is_array() ? given : nlohmann::json::array({given})) {
     if (!statement.is_object() || statement["Effect"] != "Allow") continue;
     statement.erase("Sid");
-    allows.insert(CanonicalSetting(statement.dump()));
+    allows.insert(setting::CanonicalForm(statement.dump()));
   }
   return allows;
 }
@@ -515,7 +516,7 @@ struct SettingPair {
   bool is_imported = false;     // `own` is as an import has left it
   bool source_is_same = false;  // as at the last run
 
-  bool differs() const { return source.has_value() && !IsSameSetting(*source, own); }
+  bool differs() const { return source.has_value() && !setting::IsEquivalent(*source, own); }
 };
 
 class Withdrawal {

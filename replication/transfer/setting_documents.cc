@@ -1,44 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/transfer/setting_documents.h"
 
-#include <algorithm>
-#include <nlohmann/json.hpp>
 #include <set>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "catalog/documents/encryption_setting.h"
 #include "catalog/protocol/xml.h"
 
 namespace ballast::s3::importer {
 namespace {
-
-constexpr int kComparedDepthMax = 16;
-
-std::string SortedList(std::vector<std::string> items) {
-  std::sort(items.begin(), items.end());
-  return absl::StrCat("(", absl::StrJoin(items, ","), ")");
-}
-
-std::string CanonicalXml(pugi::xml_node node, int depth) {
-  if (depth > kComparedDepthMax) return "";
-  std::vector<std::string> children;
-  for (const pugi::xml_node child : node) children.push_back(CanonicalXml(child, depth + 1));
-  const absl::string_view text = node.value();
-  return absl::StrCat(node.name(), text.size(), ":", text, SortedList(std::move(children)));
-}
-
-std::string CanonicalJson(const nlohmann::json& value, int depth) {
-  if (depth > kComparedDepthMax) return "";
-  if (!value.is_structured()) return value.dump();
-  std::vector<std::string> children;
-  for (auto child = value.begin(); child != value.end(); ++child) {
-    children.push_back(
-        absl::StrCat(value.is_object() ? child.key() : "", CanonicalJson(*child, depth + 1)));
-  }
-  return SortedList(std::move(children));
-}
 
 void TranslateLifecycle(pugi::xml_node root, std::vector<std::string>& dropped) {
   root.remove_child("ExpiryUpdatedAt");  // MinIO's bookkeeping
@@ -86,18 +57,6 @@ Translation TranslateSetting(absl::string_view subresource, absl::string_view do
   if (subresource == "object-lock") content = root.child("Rule");
   if (content.first_child().type() == pugi::node_element) translation.text = ToText(xml);
   return translation;
-}
-
-std::string CanonicalSetting(absl::string_view text) {
-  const auto json = nlohmann::json::parse(text.begin(), text.end(), nullptr, false);
-  if (!json.is_discarded()) return CanonicalJson(json, 0);
-  pugi::xml_document document;
-  return document.load_buffer(text.data(), text.size()) ? CanonicalXml(document, 0)
-                                                        : std::string(text);
-}
-
-bool IsSameSetting(absl::string_view a, absl::string_view b) {
-  return CanonicalSetting(a) == CanonicalSetting(b);
 }
 
 Translation TranslateAcl(absl::string_view document) {

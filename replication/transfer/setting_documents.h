@@ -6,7 +6,7 @@
 
 #include "absl/strings/string_view.h"
 
-// Translates and compares the documents of bucket settings. Pure.
+// Translates the documents of bucket settings. Pure.
 
 namespace ballast::s3::importer {
 
@@ -18,12 +18,6 @@ struct Translation {
 // `subresource` is "lifecycle", "policy" and so on. A document that only says "not configured"
 // gives an empty text. One that cannot be parsed is passed on, for the destination to refuse.
 Translation TranslateSetting(absl::string_view subresource, absl::string_view document);
-
-// Whether two XML or JSON documents are equal but for white space, namespaces and order.
-bool IsSameSetting(absl::string_view a, absl::string_view b);
-
-// The form in which they are compared. Empty for an empty document.
-std::string CanonicalSetting(absl::string_view text);
 
 // The canned ACL that grants the most without exceeding an AccessControlPolicy.
 Translation TranslateAcl(absl::string_view document);

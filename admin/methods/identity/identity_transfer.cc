@@ -20,12 +20,12 @@
 #include "admin/methods/ldap/methods.h"
 #include "admin/rate_limits.h"
 #include "catalog/documents/interim_policy.h"
+#include "catalog/documents/setting_plan.h"
 #include "catalog/policy/grants.h"
 #include "catalog/records/records.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "protos/admin_identities.pb.h"
-#include "replication/transfer/setting_documents.h"
 #include "s3/integrations/ldap/person.h"
 
 namespace ballast::admin {
@@ -250,7 +250,7 @@ std::string ComparableValue(const Message& entry, const FieldDescriptor& field) 
   if (field.cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
     // MinIO orders the actions of a policy differently in each export.
     const std::string text = values.GetString(entry, &field);
-    return field.name() == "policy" ? s3::importer::CanonicalSetting(text) : text;
+    return field.name() == "policy" ? s3::setting::CanonicalForm(text) : text;
   }
   const Message& inner = values.GetMessage(entry, &field);
   if (field.message_type() == api::RateLimits::descriptor()) {

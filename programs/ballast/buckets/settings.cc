@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "catalog/documents/encryption_setting.h"
+#include "catalog/documents/setting_plan.h"
 #include "catalog/policy/policy.h"
 #include "catalog/protocol/xml.h"
 #include "common/base/crc.h"
@@ -22,7 +23,6 @@
 #include "common/base/status_macros.h"
 #include "importer/apply/bucket_documents.h"
 #include "importer/apply/fields.h"
-#include "replication/transfer/setting_documents.h"
 
 namespace ballast::bucket_cli {
 namespace {
@@ -187,7 +187,7 @@ std::string Summarize(const Setting& setting, const std::string& document) {
 std::string PublicModeOf(const std::string& bucket, const std::string& policy) {
   if (policy.empty()) return "off";
   for (const auto& [mode, rights] : kPublicModes) {
-    if (s3::importer::IsSameSetting(policy, apply::AnonymousPolicy(bucket, mode))) return mode;
+    if (s3::setting::IsEquivalent(policy, apply::AnonymousPolicy(bucket, mode))) return mode;
   }
   return "";
 }

@@ -17,6 +17,7 @@ ballast_test(s3_rules_test LABEL integration TIMEOUT 1200
     rate_limits_test.cc
     removed_users_test.cc
     plaintext_scan_test.cc
+    setting_plan_test.cc
     setting_table_test.cc
     store_harness_test.cc
     system_records_test.cc

@@ -16,11 +16,11 @@
 #include "catalog/buckets/buckets.h"
 #include "catalog/documents/acl.h"
 #include "catalog/documents/interim_policy.h"
+#include "catalog/documents/setting_plan.h"
 #include "catalog/documents/setting_table.h"
 #include "importer/apply/provision.h"
 #include "importer/s3/store_import.h"
 #include "replication/transfer/local_store.h"
-#include "replication/transfer/setting_documents.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {
@@ -100,9 +100,9 @@ void ExpectCarried(const Bucket& sample, TestStore& store, bool (*carries)(const
     for (const s3::setting::Field& field : row.fields) {
       const Json wanted = field.Read(sample);
       const Json value = field.Read(found);
-      EXPECT_TRUE(wanted.is_string()
-                      ? importer::IsSameSetting(wanted.get<std::string>(), value.get<std::string>())
-                      : wanted == value)
+      EXPECT_TRUE(wanted.is_string() ? s3::setting::IsEquivalent(wanted.get<std::string>(),
+                                                                 value.get<std::string>())
+                                     : wanted == value)
           << field.name << ": " << value;
     }
   }

@@ -109,14 +109,6 @@ TEST(ImportSettingTest, EmptyDocumentsSetNothing) {
             "");
 }
 
-TEST(ImportSettingTest, ComparisonIgnoresOrderButNotValues) {
-  EXPECT_TRUE(IsSameSetting(R"({"Action": ["a", "b"]})", R"({"Action":["b","a"]})"));
-  EXPECT_FALSE(IsSameSetting(R"({"Action": ["a"]})", R"({"NotAction": ["a"]})"));
-  EXPECT_TRUE(IsSameSetting("<A xmlns='x'><B>1</B> <C>2</C></A>", "<A><C>2</C><B>1</B></A>"));
-  EXPECT_FALSE(IsSameSetting("<A><B>1</B></A>", "<A><B>2</B></A>"));
-  EXPECT_FALSE(IsSameSetting("<A/>", ""));
-}
-
 TEST(ImportSettingTest, AnAclNeverGrantsMoreThanTheSources) {
   const auto acl = [](const char* grantee, const char* permission) {
     return TranslateAcl(absl::StrCat(
