@@ -30,11 +30,7 @@
 namespace ballast::apply {
 namespace {
 
-// The form in which documents are compared. JSON stays as it is.
-std::string Comparable(const std::string& text) {
-  pugi::xml_document document;
-  return absl::StartsWith(text, "<") && LoadXml(document, text) ? s3::ToText(document) : text;
-}
+using s3::setting::Phase;
 
 class BucketPlanner {
  public:
@@ -109,7 +105,7 @@ class BucketPlanner {
                                     const WantedBucket::Setting& document) {
     if (!document.has_value()) return false;
     ASSIGN_OR_RETURN(const std::string stored, Read(subresource));
-    if (Comparable(stored) == Comparable(document->value)) return false;
+    if (s3::setting::IsSameDocument(stored, document->value)) return false;
     AddWrite(setting, subresource, *document);
     return true;
   }
@@ -237,14 +233,18 @@ class BucketPlanner {
     const char* const setting = wanted_.closes_acl ? "anonymous" : "policy";
     ASSIGN_OR_RETURN(const bool differs, PlanDocument(setting, "policy", wanted_.policy));
     if (!differs) return absl::OkStatus();
-    s3::Bucket trial;
-    trial.name = wanted_.name;
-    ASSIGN_OR_RETURN(trial.public_access_block, Read("publicAccessBlock"));
-    problems_.Check(wanted_.policy->line, setting, s3::SetPolicy(trial, wanted_.policy->value));
-    ASSIGN_OR_RETURN(const std::string stored, Read("policy"));
-    const std::string interim = s3::Intersection(stored, wanted_.policy->value);
-    if (interim == wanted_.policy->value || !s3::SetPolicy(trial, interim).ok())
+    s3::Bucket present;
+    present.name = wanted_.name;
+    ASSIGN_OR_RETURN(present.public_access_block, Read("publicAccessBlock"));
+    s3::Bucket goal = present;
+    if (!problems_.Check(wanted_.policy->line, setting, s3::SetPolicy(goal, wanted_.policy->value)))
       return absl::OkStatus();
+    ASSIGN_OR_RETURN(present.policy, Read("policy"));
+    const std::vector<s3::setting::Step> steps = s3::setting::PlanSteps(present, goal);
+    if (steps.empty() || steps.back().phase != Phase::kOpen) return absl::OkStatus();
+    const std::string& stored = present.policy;
+    const std::string& interim = steps.size() == 1 ? stored : steps.front().result.policy;
+    if (!s3::SetPolicy(goal, interim).ok()) return absl::OkStatus();
     plan_.steps.back().close = [&api = api_, name = wanted_.name, stored, interim] {
       if (interim == stored) return absl::OkStatus();
       return api.Send(interim.empty() ? "DELETE" : "PUT", name, "policy", interim).status();
@@ -269,6 +269,8 @@ class BucketPlanner {
       request.set_bucket(wanted_.name);
       request.set_user(wanted_.owner->value);
       AddCall<v1::admin::AssignBucketResponse>("owner", wanted_.owner->line, request);
+      // A new bucket has nothing to protect from its creator, who may need to own it to set the policy.
+      plan_.steps.back().phase = exists_ ? Phase::kHandOver : Phase::kOpen;
     }
     return absl::OkStatus();
   }

@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "catalog/config/origins.h"
+#include "catalog/documents/setting_plan.h"
 #include "importer/apply/document.h"
 #include "importer/apply/store.h"
 
@@ -20,6 +21,7 @@ struct BucketPlan {
     std::function<absl::Status()> run;
     // Of a step that opens something: makes only those of its changes that close something. Else null.
     std::function<absl::Status()> close = nullptr;
+    s3::setting::Phase phase = s3::setting::Phase::kRestrict;  // of `run`, unless `close` is used
   };
   std::vector<Step> steps;
 };

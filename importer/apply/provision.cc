@@ -185,6 +185,8 @@ bool IntegrationPlan::changes_access() const {
 constexpr absl::Duration kMethodTimeout = absl::Seconds(30);
 
 class Applier {
+  using Phase = s3::setting::Phase;
+
  public:
   Applier(const Document& document, BucketApi& api, const AdminCall& admin, Mode mode)
       : document_(document), api_(api), admin_(admin), mode_(mode), problems_(document.path) {}
@@ -204,7 +206,7 @@ class Applier {
     // Buckets have their protections before a new key works, and owners must exist. A policy opens
     // nothing before the users have lost the rights that the file takes from them.
     defers_opening_ = imported.updated_size() > 0 || integrations_.changes_access();
-    RETURN_IF_ERROR(RunSteps(/*late=*/false));
+    RETURN_IF_ERROR(RunSteps(Phase::kRestrict));
     if (imported.created_size() + imported.updated_size() > 0 || defers_opening_) {
       AwaitEndpoints();
       ASSIGN_OR_RETURN(imported, Import(/*dry_run=*/false));
@@ -215,7 +217,8 @@ class Applier {
       RETURN_IF_ERROR(integrations_.RunDirectory());
       if (defers_opening_) AwaitEndpoints();
     }
-    RETURN_IF_ERROR(RunSteps(/*late=*/true));
+    RETURN_IF_ERROR(RunSteps(Phase::kHandOver));
+    RETURN_IF_ERROR(RunSteps(Phase::kOpen));
     return MakeReport(imported);
   }
 
@@ -287,13 +290,17 @@ class Applier {
     if (absl::c_any_of(plans_, changes_access)) client::CacheAge::AwaitExpiry();
   }
 
-  absl::Status RunSteps(bool late) {
+  // A policy is replaced in one write, unless users or the owner change between its two halves.
+  absl::Status RunSteps(Phase phase) {
+    const auto hands_over = [](const auto& step) { return step.phase == Phase::kHandOver; };
     for (size_t i = 0; i < plans_.size(); ++i) {
+      const bool splits = defers_opening_ || absl::c_any_of(plans_[i].steps, hands_over);
       for (const BucketPlan::Step& step : plans_[i].steps) {
-        const bool is_split = defers_opening_ && step.close != nullptr;
-        if (!is_split && (step.setting == "owner") != late) continue;
+        const bool is_split = splits && step.close != nullptr;
+        const bool closes = is_split && phase == Phase::kRestrict;
+        if (!closes && phase != (is_split ? Phase::kOpen : step.phase)) continue;
         RETURN_IF_ERROR(At(step.line, absl::StrCat("bucket '", document_.buckets[i].name, "'"),
-                           is_split && !late ? step.close() : step.run()));
+                           closes ? step.close() : step.run()));
       }
     }
     return absl::OkStatus();

@@ -550,6 +550,17 @@ TEST_F(ApplySettingsTest, RestrictsAUserBeforeItOpensABucket) {
   EXPECT_TRUE(store_.Anonymous().Get(secret_).ok());
 }
 
+TEST_F(ApplySettingsTest, ReplacesTheOwnerBeforeItRemovesADeny) {
+  outsider_ = store_.AddUser(name_);
+  store_.Root().Put("/" + name_).Must();
+  store_.Admin("AssignBucket", {{"bucket", name_}, {"user", name_}});
+  outsider_.Put(secret_, "text").Must();
+  store_.Root().Put("/" + name_ + "?policy", ReadPolicy("Deny", name_ + "/secret")).Must();
+  EXPECT_EQ(Apply("buckets: [{name: NAME, anonymous: none, owner: ballast}]").status(),
+            absl::OkStatus());
+  EXPECT_TRUE(store_.Root().Get(secret_).ok());
+}
+
 TEST(InterimPolicyTest, AnIntersectionHasEveryDenyAndNoNewAllow) {
   const std::string allow = ReadPolicy("Allow", "b/1");
   const std::string deny = ReadPolicy("Deny", "b/2");
