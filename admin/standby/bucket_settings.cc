@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "admin/message_json.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/documents/interim_policy.h"
 #include "catalog/documents/object_lock.h"
+#include "catalog/documents/setting_plan.h"
 #include "catalog/documents/setting_table.h"
 #include "catalog/identity/users.h"
 #include "catalog/policy/grants.h"
@@ -205,15 +205,7 @@ api::BucketSettings WithOtherPolicy(const api::BucketSettings& settings,
       sent.policy = s3::Intersection(
           "", sent.policy);  // a public access block may have overridden its Allows
     }
-    if (bucket.policy_for_anonymous != sent.policy_for_anonymous) {
-      // One scope holds for the whole policy, and a wider one must not widen its Allows.
-      bucket.policy_for_anonymous =
-          !s3::MayDeny(sent.policy_for_anonymous ? bucket.policy : sent.policy);
-      if (!bucket.policy_for_anonymous) sent.policy = s3::Intersection("", sent.policy);
-    }
-    // The result has the Version of the second, which decides whether there are variables.
-    if (absl::StrContains(sent.policy, "${")) std::swap(sent.policy, bucket.policy);
-    bucket.policy = s3::Intersection(sent.policy, bucket.policy);
+    s3::setting::RestrictPolicy(sent, bucket);
     if (!IsReadablePolicy(bucket.policy, bucket.name))
       bucket.policy = s3::DenyAllBucketPolicy(bucket.name);
     AppendNameList(sent.namesakes, bucket.namesakes);

@@ -17,6 +17,7 @@
 #include "admin/standby/transfer.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/config/standby_role.h"
+#include "catalog/documents/setting_plan.h"
 #include "catalog/documents/setting_table.h"
 #include "catalog/objects/replicas.h"
 #include "client/object/versions.h"
@@ -49,14 +50,13 @@ SettingDigests BucketDigests(const api::BucketSettings& settings) {
   SettingDigests digests;
   standby::WithChange(settings, [&digests](s3::Bucket& bucket) {
     if (bucket.policy.empty()) bucket.policy_for_anonymous = false;
-    for (const s3::setting::Row& row : s3::setting::Rows()) {
-      if (row.IsDefault(bucket)) continue;
+    for (const s3::setting::Row* const row : s3::setting::Differences(s3::Bucket(), bucket)) {
       std::string text;
-      for (const s3::setting::Field& field : row.fields) {
+      for (const s3::setting::Field& field : row->fields) {
         const nlohmann::json value = field.Read(bucket);
         absl::StrAppend(&text, value.is_string() ? value.get<std::string>() : value.dump(), "\n");
       }
-      digests[std::string(row.name)] = absl::BytesToHexString(s3::Sha256(text));
+      digests[row->name] = absl::BytesToHexString(s3::Sha256(text));
     }
   });
   return digests;
@@ -314,8 +314,14 @@ namespace {
 constexpr absl::string_view kHarmlessSettings[] = {
     "name",  "description", "display_name", "email", "limits", "tags",
     "quota", "compression", "rate limits",  "dn",    "ldap",   "only_allows"};
-// A promotion replaces these, but never removes them.
-constexpr absl::string_view kLastingSettings[] = {"object lock", "undo window", "compression"};
+
+// A promotion replaces such a setting, but never removes it.
+bool IsLasting(const std::string& name) {
+  return absl::c_any_of(s3::setting::Rows(), [&name](const s3::setting::Row& row) {
+    return row.name == name && (row.standby.how == s3::setting::Standby::kShardRule ||
+                                row.standby.how == s3::setting::Standby::kShardRuleAtOnce);
+  });
+}
 
 std::string DigestIn(const SettingDigests& values, const std::string& name) {
   const auto found = values.find(name);
@@ -330,7 +336,7 @@ std::vector<std::string> UndoneValues(const SettingDigests& source, const CopySe
     const std::string own = DigestIn(source, name);
     if (own == DigestIn(copy.values, name)) continue;
     if (copy.sent.has_value() && own == DigestIn(*copy.sent, name)) continue;
-    if (!copy.values.contains(name) && absl::c_linear_search(kLastingSettings, name)) continue;
+    if (!copy.values.contains(name) && IsLasting(name)) continue;
     names.push_back(name);
   }
   return names;
