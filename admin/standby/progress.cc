@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/standby/progress.h"
 
+#include <utility>
+
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -18,6 +20,8 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
+#include "common/types/objects/key.h"
+#include "replication/recovery/described_records.h"
 #include "s3/auth/signature_v4.h"
 
 namespace ballast::admin::standby {
@@ -39,31 +43,6 @@ void WithdrawIfCopyDiffers(const api::ReplicationStatus& status, const s3::Store
   }
 }
 
-}  // namespace
-
-nlohmann::json EncodeTransfer(const Transfer& transfer) {
-  return {{"rule", transfer.rule},
-          {"digest", transfer.digest},
-          {"read_unix_ms", transfer.read_unix_ms},
-          {"unsupported", transfer.unsupported},
-          {"error", transfer.error},
-          {"warnings", transfer.warnings}};
-}
-
-Transfer DecodeTransfer(const nlohmann::json& record, uint64_t rule) {
-  if (!client::HasShapeOf(record, EncodeTransfer({})) || record["rule"] != rule) {
-    return {.rule = rule};
-  }
-  return {.rule = rule,
-          .digest = record["digest"],
-          .read_unix_ms = record["read_unix_ms"],
-          .unsupported = record["unsupported"],
-          .error = record["error"],
-          .warnings = record["warnings"]};
-}
-
-namespace {
-
 // Removes the paths that it finds from `unseen`.
 absl::StatusOr<std::string> DigestListings(client::Client& client, std::set<std::string>& unseen,
                                            client::Cancellation* cancel) {
@@ -73,9 +52,7 @@ absl::StatusOr<std::string> DigestListings(client::Client& client, std::set<std:
     ASSIGN_OR_RETURN(const auto records, client::Records(client, kind.path).List(cancel));
     for (const auto& [name, record] : records) {
       unseen.erase(absl::StrCat(kind.path, name));
-      // The time tells records apart that got the same generation before and after a restore.
-      digest = s3::Sha256(absl::StrCat(digest, record.generation(), " ", record.modified_unix_ms(),
-                                       " ", record.key()));
+      recovery::AddToRecordDigest(record, digest);
     }
   }
   // A transfer also finds out which integrations the copy lacks.
@@ -110,7 +87,7 @@ absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& dest
     }
     Lease record(client, kTransferDirectory, rule.destination);
     RETURN_IF_ERROR(record.Read(cancel));
-    const Transfer transfer = DecodeTransfer(record.content(), rule.id);
+    const Transfer transfer = LastAttempt<Transfer>(record.content(), rule.id);
     api::SettingsProgress& progress = *status.add_settings();
     progress.set_destination(rule.destination);
     RETURN_IF_ERROR(AddDescriptionProgress(client, rule, progress, cancel));
@@ -138,6 +115,17 @@ absl::Status HeldByAnother() {
 }
 
 }  // namespace
+
+Lease::Lease(client::Client& client, absl::string_view directory, std::string name)
+    : client_(client),
+      records_(client, directory),
+      key_(absl::StrCat(kReservedPrefix, directory, "/", name)),
+      name_(std::move(name)) {}
+
+absl::StatusOr<uint64_t> Lease::WrittenUnixMs() const {
+  ASSIGN_OR_RETURN(const v1::ObjectInfo record, client_.Stat(key_));
+  return record.modified_unix_ms();
+}
 
 absl::Status Lease::Read(client::Cancellation* cancel) {
   absl::StatusOr<client::Records::Record> record = records_.Read(name_, cancel);

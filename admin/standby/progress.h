@@ -5,7 +5,6 @@
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -32,10 +31,16 @@ struct Transfer {
   std::string error = "";     // of the last attempt
   std::vector<std::string> warnings = {};
 };
+// The names of the members are the stored format.
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Transfer, rule, digest, read_unix_ms, unsupported, error,
+                                   warnings)
 
-nlohmann::json EncodeTransfer(const Transfer& transfer);
-// A new one if the record is damaged or of another rule.
-Transfer DecodeTransfer(const nlohmann::json& record, uint64_t rule);
+// The outcome of the last attempt to send something under a rule. A new one if the record is damaged or of another rule.
+template <typename Attempt>
+Attempt LastAttempt(const nlohmann::json& record, uint64_t rule) {
+  const Attempt none{.rule = rule};
+  return client::HasShapeOf(record, none) && record["rule"] == rule ? record.get<Attempt>() : none;
+}
 
 // Changes whenever an identity, a bucket's record or a destination does. It lists them, and reads none.
 absl::StatusOr<std::string> DigestSettings(client::Client& client,
@@ -56,8 +61,7 @@ absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& dest
 // clocks are compared. A holder that was paused learns of that at its next write. For one thread.
 class Lease {
  public:
-  Lease(client::Client& client, absl::string_view directory, std::string name)
-      : records_(client, directory), name_(std::move(name)) {}
+  Lease(client::Client& client, absl::string_view directory, std::string name);
 
   // Reads content(), without holding it. A missing or damaged record is an empty object.
   absl::Status Read(client::Cancellation* cancel = nullptr);
@@ -70,12 +74,17 @@ class Lease {
   absl::Status Renew();
   absl::Status Release() { return Write(/*held=*/false); }
 
+  // By the masters' clock.
+  absl::StatusOr<uint64_t> WrittenUnixMs() const;
+
   nlohmann::json& content() { return content_; }
 
  private:
   absl::Status Write(bool held);
 
+  client::Client& client_;
   const client::Records records_;
+  const std::string key_;
   const std::string name_;
   nlohmann::json content_ = nlohmann::json::object();
   uint64_t generation_ = 0;

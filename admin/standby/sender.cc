@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -24,7 +25,6 @@
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
-#include "common/types/objects/key.h"
 #include "replication/recovery/described_records.h"
 #include "replication/recovery/description_writer.h"
 #include "replication/recovery/format.h"
@@ -44,6 +44,19 @@ constexpr absl::Duration kTakeoverPoll = absl::Seconds(5);
 constexpr absl::Duration kTakeoverPollAfterRefusal = absl::Minutes(1);
 constexpr absl::Duration kTakeoverQuestionAtStartMax = absl::Seconds(5);
 
+bool IsRunning(const std::future<absl::Status>& work) {
+  return work.valid() && work.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+}
+
+absl::Status StartThread(std::future<absl::Status>& result, std::function<absl::Status()> work) {
+  try {
+    result = std::async(std::launch::async, std::move(work));
+  } catch (const std::system_error& error) {
+    return absl::ResourceExhaustedError(error.what());
+  }
+  return absl::OkStatus();
+}
+
 bool MayTakeOver(const Transfer& last) {
   return !last.unsupported && (last.read_unix_ms != 0 || !last.error.empty());
 }
@@ -51,7 +64,7 @@ bool MayTakeOver(const Transfer& last) {
 absl::Status AskCopyAtStart(Call& brief, const s3::StoreRule& rule, client::Cancellation& cancel) {
   Lease record(brief.client, kTransferDirectory, rule.destination);
   RETURN_IF_ERROR(record.Read(&brief.cancel));
-  if (!MayTakeOver(DecodeTransfer(record.content(), rule.id))) return absl::OkStatus();
+  if (!MayTakeOver(LastAttempt<Transfer>(record.content(), rule.id))) return absl::OkStatus();
   return switchover::YieldIfReplaced(brief.client, rule.destination, brief.cancel, cancel);
 }
 
@@ -120,31 +133,28 @@ void Sender::WatchRole(const std::vector<s3::StoreRule>& rules) {
 // An unreachable destination has its own findings, so errors only delay the next question.
 void Sender::WatchForTakeover(const std::string& destination, Peer& peer) {
   const SteadyTime now = RealClock().SteadyNow();
+  if (IsRunning(peer.asking)) return;
   if (peer.asking.valid()) {
-    if (peer.asking.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return;
     const absl::Status status = peer.asking.get();
     const bool refused = !status.ok() && !absl::IsUnavailable(status) && !absl::IsAborted(status);
     peer.next_question = now + (refused ? kTakeoverPollAfterRefusal : kTakeoverPoll);
   }
   if (now < peer.next_question) return;
-  try {
-    peer.asking = std::async(std::launch::async, [this, destination] {
-      return switchover::YieldIfReplaced(client_, destination, stop_, stop_);
-    });
-  } catch (const std::system_error&) {  // out of threads
-    peer.next_question = now + kTakeoverPoll;
-  }
+  const auto ask = [this, destination] {
+    return switchover::YieldIfReplaced(client_, destination, stop_, stop_);
+  };
+  if (!StartThread(peer.asking, ask).ok()) peer.next_question = now + kTakeoverPoll;
 }
 
 absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest, Peer& peer) {
   absl::Status sent;
+  if (IsRunning(peer.sending)) return sent;
   if (peer.sending.valid()) {
-    if (peer.sending.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return sent;
     sent = peer.sending.get();
     peer.must_send = !sent.ok();
   }
   RETURN_IF_ERROR(peer.lease.Read());
-  const Transfer last = DecodeTransfer(peer.lease.content(), rule.id);
+  const Transfer last = LastAttempt<Transfer>(peer.lease.content(), rule.id);
   if (MayTakeOver(last)) WatchForTakeover(rule.destination, peer);
   const absl::Duration age = RealClock().SteadyNow() - peer.attempted;
   // An interrupted transfer leaves the lease held.
@@ -156,20 +166,15 @@ absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest,
   const absl::Status acquired = peer.lease.Acquire();
   if (is_held && absl::IsUnavailable(acquired)) return sent;  // another endpoint sends
   RETURN_IF_ERROR(acquired);
-  try {
-    peer.sending = std::async(std::launch::async,
-                              [this, rule, digest, &peer] { return Send(rule, digest, peer); });
-  } catch (const std::system_error& error) {
-    sent.Update(absl::ResourceExhaustedError(error.what()));
-  }
+  sent.Update(
+      StartThread(peer.sending, [this, rule, digest, &peer] { return Send(rule, digest, peer); }));
   return sent;
 }
 
 // Requires: the lease is held.
 absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, Peer& peer) {
-  Transfer transfer = DecodeTransfer(peer.lease.content(), rule.id);
-  const absl::StatusOr<v1::ObjectInfo> acquired =
-      client_.Stat(absl::StrCat(kReservedPrefix, kTransferDirectory, "/", rule.destination));
+  Transfer transfer = LastAttempt<Transfer>(peer.lease.content(), rule.id);
+  const absl::StatusOr<uint64_t> acquired = peer.lease.WrittenUnixMs();
   const auto renew = [&] { return peer.lease.Renew(); };
   absl::StatusOr<TransferResult> result =
       acquired.ok() ? TransferSettings(client_, rule.destination, stop_, renew) : acquired.status();
@@ -182,7 +187,7 @@ absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, 
         SentCurrentSettings(client_, digest, std::move(result->identities), &stop_);
     transfer = {.rule = rule.id,
                 .digest = current ? digest : "outdated",
-                .read_unix_ms = acquired->modified_unix_ms(),
+                .read_unix_ms = *acquired,
                 .unsupported = result->unsupported,
                 .warnings = std::move(result->warnings)};
   } else {
@@ -193,7 +198,7 @@ absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, 
                  {{"destination", rule.destination}, {"error", transfer.error}});
     }
   }
-  peer.lease.content() = EncodeTransfer(transfer);
+  peer.lease.content() = transfer;
   return peer.lease.Release();
 }
 
@@ -219,12 +224,6 @@ struct LastDescription {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LastDescription, rule, attempt_unix_ms, digest, request, state,
                                    error, complete_unix_ms, has_more_work)
 
-LastDescription LastDescriptionIn(const nlohmann::json& record, uint64_t rule) {
-  const LastDescription none{.rule = rule};
-  return client::HasShapeOf(record, none) && record["rule"] == rule ? record.get<LastDescription>()
-                                                                    : none;
-}
-
 }  // namespace
 
 absl::Status Describer::Poll(const std::vector<s3::StoreRule>& rules) {
@@ -238,15 +237,12 @@ absl::Status Describer::Poll(const std::vector<s3::StoreRule>& rules) {
 }
 
 absl::Status Describer::Serve(const s3::StoreRule& rule, Peer& peer) {
-  if (peer.writing.valid()) {
-    if (peer.writing.wait_for(std::chrono::seconds(0)) != std::future_status::ready)
-      return absl::OkStatus();
-    RETURN_IF_ERROR(peer.writing.get());
-  }
+  if (IsRunning(peer.writing)) return absl::OkStatus();
+  if (peer.writing.valid()) RETURN_IF_ERROR(peer.writing.get());
   RETURN_IF_ERROR(peer.lease.Read(&stop_));
   const SteadyTime now = RealClock().SteadyNow();
   if (std::exchange(peer.seen, peer.lease.content()) != peer.lease.content()) peer.seen_since = now;
-  const LastDescription last = LastDescriptionIn(peer.seen, rule.id);
+  const LastDescription last = LastAttempt<LastDescription>(peer.seen, rule.id);
   const auto requested =
       client::Records(client_, kRequestedDirectory).Read(rule.destination, &stop_);
   const std::string request = requested.ok() ? requested->text : last.request;
@@ -263,23 +259,14 @@ absl::Status Describer::Serve(const s3::StoreRule& rule, Peer& peer) {
   const absl::Status acquired = peer.lease.Acquire();
   if (absl::IsUnavailable(acquired)) return absl::OkStatus();  // another endpoint writes
   RETURN_IF_ERROR(acquired);
-  try {
-    peer.writing = std::async(std::launch::async, [this, rule, request, &peer] {
-      return Write(rule, request, peer.lease);
-    });
-  } catch (const std::system_error& error) {
-    return absl::ResourceExhaustedError(error.what());
-  }
-  return absl::OkStatus();
+  return StartThread(peer.writing,
+                     [this, rule, request, &peer] { return Write(rule, request, peer.lease); });
 }
 
 absl::Status Describer::Write(const s3::StoreRule& rule, const std::string& request, Lease& lease) {
-  LastDescription last = LastDescriptionIn(lease.content(), rule.id);
+  LastDescription last = LastAttempt<LastDescription>(lease.content(), rule.id);
   const auto write = [&]() -> absl::StatusOr<recovery::Described> {
-    ASSIGN_OR_RETURN(
-        const v1::ObjectInfo acquired,
-        client_.Stat(absl::StrCat(kReservedPrefix, kDescribedDirectory, "/", rule.destination)));
-    last.attempt_unix_ms = acquired.modified_unix_ms();
+    ASSIGN_OR_RETURN(last.attempt_unix_ms, lease.WrittenUnixMs());
     ASSIGN_OR_RETURN(last.digest, recovery::DigestRecords(client_, stop_));
     return recovery::WriteDescription(client_, rule, last.attempt_unix_ms, stop_,
                                       [&lease] { return lease.Renew(); });
@@ -309,7 +296,7 @@ absl::Status AddDescriptionProgress(client::Client& client, const s3::StoreRule&
                                     api::SettingsProgress& progress, client::Cancellation* cancel) {
   Lease record(client, kDescribedDirectory, rule.destination);
   RETURN_IF_ERROR(record.Read(cancel));
-  const LastDescription last = LastDescriptionIn(record.content(), rule.id);
+  const LastDescription last = LastAttempt<LastDescription>(record.content(), rule.id);
   progress.set_description_state(last.state);
   progress.set_description_error(last.error);
   progress.set_description_unix_ms(last.state == "unsupported" ? last.attempt_unix_ms

@@ -173,10 +173,8 @@ absl::StatusOr<bool> IsDemotedSince(Call& call, uint64_t unix_ms) {
   standby::Lease state(call.client, s3::kStandbyDirectory, "state");
   RETURN_IF_ERROR(state.Read(&call.cancel));
   if (state.content()["promoted"] != false) return false;
-  ASSIGN_OR_RETURN(
-      const v1::ObjectInfo record,
-      call.client.Stat(absl::StrCat(kReservedPrefix, s3::kStandbyDirectory, "/state")));
-  return record.modified_unix_ms() > unix_ms;
+  ASSIGN_OR_RETURN(const uint64_t written_unix_ms, state.WrittenUnixMs());
+  return written_unix_ms > unix_ms;
 }
 
 }  // namespace
@@ -185,8 +183,8 @@ absl::StatusOr<standby::Transfer> ReadLastTransfer(Call& call, const std::string
   standby::Lease record(call.client, standby::kTransferDirectory, destination);
   RETURN_IF_ERROR(record.Read(&call.cancel));
   const nlohmann::json& rule = record.content()["rule"];
-  return standby::DecodeTransfer(record.content(),
-                                 rule.is_number_unsigned() ? rule.get<uint64_t>() : 0);
+  return standby::LastAttempt<standby::Transfer>(
+      record.content(), rule.is_number_unsigned() ? rule.get<uint64_t>() : 0);
 }
 
 absl::Status ReportSettings(Call& call, Report report) {

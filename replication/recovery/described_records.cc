@@ -38,12 +38,12 @@ absl::Status ScanRestoredKinds(
   return absl::OkStatus();
 }
 
+}  // namespace
+
 void AddToRecordDigest(const v1::ObjectInfo& object, std::string& digest) {
   digest = security::Sha256(
       absl::StrCat(digest, object.generation(), " ", object.modified_unix_ms(), " ", object.key()));
 }
-
-}  // namespace
 
 absl::StatusOr<std::string> DigestRecords(client::Client& client, client::Cancellation& cancel) {
   std::string digest;

@@ -14,6 +14,9 @@ namespace ballast::recovery {
 
 // The system records in a description: those of every kind with RecordKind::restored.
 
+// The time tells records apart that got the same generation before and after a restore.
+void AddToRecordDigest(const v1::ObjectInfo& object, std::string& digest);
+
 // Changes whenever one of them does, also when it is sealed with another key. It reads none.
 absl::StatusOr<std::string> DigestRecords(client::Client& client, client::Cancellation& cancel);
 
