@@ -32,7 +32,7 @@ if(BALLAST_GRPC)
       keys/vault/vault_wrapping.cc
       objects/ciphertext_entries.cc objects/expiry_planner.cc objects/object_facts.cc objects/replicas.cc
       objects/restore_planners.cc objects/unbucketed_objects.cc
-      protocol/curl_handles.cc protocol/errors.cc
+      protocol/curl_handles.cc protocol/errors.cc protocol/url.cc
       records/job_reports.cc records/sealed_records.cc records/unreadable_records.cc
     DEPS catalog_logic client gateway_protos PkgConfig::CURL)
 endif()

@@ -45,9 +45,35 @@ bool IpNetwork::Contains(const IpNetwork& other) const {
   return true;
 }
 
+std::optional<HostPort> HostPort::Parse(absl::string_view text,
+                                        std::optional<uint16_t> default_port) {
+  const absl::string_view host = HostOfAddress(text);
+  if (host.size() == text.size()) {
+    if (!default_port.has_value()) return std::nullopt;
+    return HostPort{host, *default_port};
+  }
+  uint32_t port = 0;
+  if (!absl::SimpleAtoi(text.substr(host.size() + 1), &port) || port > UINT16_MAX) {
+    return std::nullopt;
+  }
+  return HostPort{host, static_cast<uint16_t>(port)};
+}
+
+absl::string_view HostOfAddress(absl::string_view address) {
+  return absl::EndsWith(address, "]") ? address : address.substr(0, address.rfind(':'));
+}
+
+uint16_t PortOfAddress(absl::string_view address) {
+  return HostPort::Parse(address).value_or(HostPort()).port;
+}
+
+absl::string_view WithoutBrackets(absl::string_view host) {
+  const bool has_brackets = absl::StartsWith(host, "[") && absl::EndsWith(host, "]");
+  return has_brackets ? host.substr(1, host.size() - 2) : host;
+}
+
 absl::string_view AddressOfPeer(absl::string_view peer) {
-  absl::string_view address = peer.substr(0, peer.rfind(':'));
-  address = absl::StripSuffix(absl::StripPrefix(address, "["), "]");
+  absl::string_view address = WithoutBrackets(HostOfAddress(peer));
   if (absl::StrContains(address, '.')) absl::ConsumePrefix(&address, "::ffff:");
   return address.substr(0, address.find('%'));
 }

@@ -31,14 +31,15 @@ bool IsRetryable(const absl::Status& status) {
   }
 }
 
-Backoff::Backoff(absl::Duration min, absl::Duration max, uint64_t seed)
-    : min_(min), max_(max), next_(min), rng_(seed) {
+Backoff::Backoff(absl::Duration min, absl::Duration max, std::optional<uint64_t> seed)
+    : min_(min), max_(max), next_(min) {
+  if (seed.has_value()) rng_.emplace(*seed);
   CHECK_GT(min, absl::ZeroDuration());
   CHECK_LE(min, max);
 }
 
 absl::Duration Backoff::Next(const absl::Status& failure) {
-  const absl::Duration pause = next_ * (1.0 - rng_.Fraction() / 2);
+  const absl::Duration pause = rng_.has_value() ? next_ * (1.0 - rng_->Fraction() / 2) : next_;
   next_ = std::min(next_ * 2, max_);
   const auto detail = DetailOf(failure);
   return detail.has_value() && detail->hint_case() == v1::ErrorDetail::kRetryAfterMs

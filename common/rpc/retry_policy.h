@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,14 +17,14 @@ namespace ballast {
 // no. Says nothing of whether the failed try took effect; callers repeat only what may be repeated.
 bool IsRetryable(const absl::Status& status);
 
-// Growing pauses: min, 2 min, 4 min, ... max, each shortened at random by up to half so that many
-// callers do not come back together.
+// Growing pauses: min, 2 min, 4 min, ... max. With a seed, each is shortened at random by up to half
+// so that many callers do not come back together.
 class Backoff {
  public:
   // Requires: 0 < min <= max.
-  Backoff(absl::Duration min, absl::Duration max, uint64_t seed);
+  Backoff(absl::Duration min, absl::Duration max, std::optional<uint64_t> seed = std::nullopt);
   // The pause before the next try; at least the retry_after of `failure`, if it has one.
-  absl::Duration Next(const absl::Status& failure);
+  absl::Duration Next(const absl::Status& failure = absl::OkStatus());
   // After a success.
   void Reset() { next_ = min_; }
 
@@ -31,7 +32,7 @@ class Backoff {
   const absl::Duration min_;
   const absl::Duration max_;
   absl::Duration next_;
-  Rng rng_;
+  std::optional<Rng> rng_;
 };
 
 // Which of several replicas to ask. Stays with one that answers; a NOT_LEADER hint is followed at

@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "common/base/ip_network.h"
 #include "common/types/error.h"
 #include "protos/findings.pb.h"
 #include "protos/maintenance.pb.h"
@@ -25,19 +26,12 @@ namespace ballast {
 inline constexpr size_t kMasterPortOffset = 1;
 inline constexpr size_t kFirstDiskPortOffset = 2;
 
-// host:port without the port. The result points into `address`.
-inline absl::string_view HostOfAddress(absl::string_view address) {
-  return address.substr(0, address.rfind(':'));
-}
-
 inline std::string WithHost(const std::string& address, const std::string& host) {
-  return host + address.substr(address.rfind(':'));
+  return host + address.substr(HostOfAddress(address).size());
 }
 
 inline std::string WithPortOffset(const std::string& address, size_t offset) {
-  size_t port = 0;
-  (void)absl::SimpleAtoi(address.substr(address.rfind(':') + 1), &port);
-  return absl::StrCat(HostOfAddress(address), ":", port + offset);
+  return absl::StrCat(HostOfAddress(address), ":", PortOfAddress(address) + offset);
 }
 
 inline bool IsLoopbackAddress(const std::string& address) {
