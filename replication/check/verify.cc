@@ -120,13 +120,6 @@ absl::Status VerifyCopy(client::Client& client, const std::string& bucket,
   return report(progress);
 }
 
-absl::Status VerifyTarget(client::Client& client, const std::string& bucket,
-                          const s3::ReplicationTarget& target, bool repair,
-                          client::Cancellation& cancel,
-                          absl::FunctionRef<absl::Status(const VerifyProgress&)> report) {
-  return VerifyCopy(client, bucket, target, {.repair = repair}, cancel, report);
-}
-
 namespace {
 
 constexpr uint64_t kPrunePageKeys = 1000;

@@ -49,10 +49,6 @@ absl::Status VerifyCopy(client::Client& client, const std::string& bucket,
                         const s3::ReplicationTarget& target, const VerifyOptions& options,
                         client::Cancellation& cancel,
                         absl::FunctionRef<absl::Status(const VerifyProgress&)> report);
-absl::Status VerifyTarget(client::Client& client, const std::string& bucket,
-                          const s3::ReplicationTarget& target, bool repair,
-                          client::Cancellation& cancel,
-                          absl::FunctionRef<absl::Status(const VerifyProgress&)> report);
 
 // Has a Ballast delete and retain the replicas of what the source no longer has. Foreign versions stay. It may run
 // while the source changes, and can be repeated. FAILED_PRECONDITION if the destination cannot retain.
