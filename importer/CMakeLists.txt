@@ -22,5 +22,6 @@ if(BALLAST_GRPC)
       minio/live_check.cc minio/skipped_data.cc
       restore/bucket_walk.cc restore/job.cc restore/new_store.cc
       s3/destination_space.cc s3/hidden_keys.cc s3/identity_import.cc s3/key_import.cc s3/store_import.cc
+      s3/version_copy.cc
     DEPS importer_logic admin)
 endif()

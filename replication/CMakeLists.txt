@@ -20,6 +20,6 @@ if(BALLAST_GRPC)
       recovery/described_records.cc recovery/description_writer.cc recovery/format.cc recovery/remote_files.cc
       transfer/bucket_settings.cc transfer/http_client.cc transfer/kms_probe.cc transfer/local_store.cc
       transfer/object_acls.cc transfer/remote_store.cc transfer/report.cc transfer/setting_requests.cc
-      transfer/store.cc transfer/verified_upload.cc transfer/version_attributes.cc transfer/version_copy.cc
+      transfer/store.cc transfer/verified_upload.cc transfer/version_requests.cc
     DEPS replication_logic s3)
 endif()

@@ -29,12 +29,12 @@
 #include "importer/minio/split_source.h"
 #include "importer/s3/identity_import.h"
 #include "importer/s3/store_import.h"
+#include "importer/s3/version_copy.h"
 #include "protos/admin_undo.pb.h"
 #include "replication/transfer/bucket_settings.h"
 #include "replication/transfer/local_store.h"
 #include "replication/transfer/setting_requests.h"
-#include "replication/transfer/version_attributes.h"
-#include "replication/transfer/version_copy.h"
+#include "replication/transfer/version_requests.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -67,11 +67,9 @@ absl::StatusOr<bool> UpdateCopy(const BucketJob& job, const std::string& key, co
     return false;
   }
   if (!has_tags) return true;
-  ASSIGN_OR_RETURN(const Tags tags, ReadTags(job.source, from));
-  ASSIGN_OR_RETURN(const Tags stored, ReadTags(job.destination, to));
-  if (tags == stored) return true;
-  const StoreRequest update = AttributeRequest(to, "tagging", TaggingDocument(tags));
-  RETURN_IF_ERROR(job.destination.CallWithRetries(update).status());
+  ASSIGN_OR_RETURN(const std::optional<StoreRequest> update, PlanTags(job, key, original, copy));
+  if (!update.has_value()) return true;
+  RETURN_IF_ERROR(job.destination.CallWithRetries(*update).status());
   ++job.report.counts.updated;
   return true;
 }

@@ -24,7 +24,7 @@
 #include "importer/minio/disks/disk_files.h"
 #include "importer/minio/disks/key_walker.h"
 #include "importer/minio/disks/stored_key.h"
-#include "replication/transfer/version_attributes.h"
+#include "replication/transfer/version_requests.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -15,7 +15,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/stored_access.h"
@@ -36,10 +35,8 @@
 #include "replication/core/key_stores.h"
 #include "replication/delivery/source_versions.h"
 #include "replication/transfer/verified_upload.h"
-#include "replication/transfer/version_attributes.h"
-#include "replication/transfer/version_copy.h"
+#include "replication/transfer/version_requests.h"
 #include "s3/api/objects/encryption.h"
-#include "s3/api/parameters.h"
 
 namespace ballast::recovery {
 namespace {
@@ -289,23 +286,12 @@ v1::ObjectInfo WithEffectiveAccess(const BucketPlan& bucket, const Step& step) {
   return entry;
 }
 
-absl::Status AddEncryption(const BucketPass& pass, const Step& step, Upload& upload) {
-  if (s3::HasCustomerKey(step.entry)) return absl::OkStatus();
-  if (step.is_unlisted) upload.attributes[std::string(s3::param::kSse.name)] = s3::kSseS3Algorithm;
-  if (!s3::IsEncrypted(step.entry)) return absl::OkStatus();
-  const auto mode = s3::EncryptionHeaders(s3::MetadataOf(step.entry, s3::kEncryptionName));
-  return pass.kms.AddEncryption(pass.job.endpoint, upload.object, Headers(mode.begin(), mode.end()),
-                                upload.attributes);
-}
-
 // For bytes without a digest, the source's own checksum is verified instead.
 void VerifyWithoutEtag(const Step& step, Upload& upload) {
   upload.etag.clear();
   upload.hashing = Upload::Hashing::kWhileSending;
   if (upload.checksum_kind.has_value() || step.is_unlisted || s3::IsEncrypted(step.entry)) return;
-  upload.checksum_kind = s3::ChecksumKind::kCrc32c;
-  upload.checksum = absl::Base64Escape(
-      absl::HexStringToBytes(absl::StrCat(absl::Hex(step.entry.crc32c(), absl::kZeroPad8))));
+  s3::importer::VerifyByCrc32c(step.entry.crc32c(), upload);
 }
 
 // Returns the new entry's version id.
@@ -315,9 +301,7 @@ absl::StatusOr<std::string> WriteStep(const BucketPass& pass, const Step& step,
   object.bucket = pass.bucket.settings.name;
   object.key = pass.link.NameOf(step.entry.key());
   Headers identity;
-  identity[std::string(s3::param::kImportedTime.name)] = absl::StrCat(step.origin.unix_ms);
-  if (s3::IsKeptVersionId(step.entry.version_id()))
-    identity[s3::kVersionIdHeader] = s3::VersionIdOf(step.entry);
+  s3::importer::KeepTimeAndId(step.origin.unix_ms, s3::VersionIdOf(step.entry), identity);
   if (step.entry.is_delete_marker()) {
     object.headers = identity;
     object.headers[s3::kIfNewestHeader] = newest;
@@ -325,12 +309,18 @@ absl::StatusOr<std::string> WriteStep(const BucketPass& pass, const Step& step,
     return s3::importer::HeaderOf(reply.headers, s3::kVersionIdHeader);
   }
   const replication::RemoteTraits ballast{.bucket_id = BucketIdOf("", "")};
-  Upload upload = replication::PlanUpload(WithEffectiveAccess(pass.bucket, step), ballast);
+  const auto encrypt = [&](const Headers& mode, Headers& headers) {
+    return pass.kms.AddEncryption(pass.job.endpoint, object, mode, headers);
+  };
+  ASSIGN_OR_RETURN(Upload upload, replication::PlanUpload(WithEffectiveAccess(pass.bucket, step),
+                                                          ballast, encrypt));
+  // Its original may have been encrypted.
+  if (step.is_unlisted && !s3::HasCustomerKey(step.entry))
+    upload.attributes.emplace(s3::param::kSse.name, s3::kSseS3Algorithm);
   upload.object = object;
   upload.attributes.merge(identity);
   upload.attributes[s3::kReplicaHeader] = step.origin.Text();
   upload.condition[s3::kIfNewestHeader] = newest;
-  RETURN_IF_ERROR(AddEncryption(pass, step, upload));
   upload.admit = [](uint64_t /*bytes*/) { return absl::OkStatus(); };
   upload.read = [&](uint64_t offset, uint64_t size) {
     StoreRequest get =
@@ -338,8 +328,7 @@ absl::StatusOr<std::string> WriteStep(const BucketPass& pass, const Step& step,
     get.headers["if-match"] = s3::Quoted(step.replica.etag);
     const bool is_ciphertext = s3::HasCustomerKey(step.entry);
     if (is_ciphertext) get.headers[s3::kCiphertextHeader] = "true";
-    if (is_ciphertext || size != step.replica.size_bytes)
-      get.headers["range"] = absl::StrCat("bytes=", offset, "-", offset + size - 1);
+    if (is_ciphertext || size != step.replica.size_bytes) s3::importer::SetRange(offset, size, get);
     return pass.link.store().Open(get);
   };
   if (upload.etag.empty()) VerifyWithoutEtag(step, upload);

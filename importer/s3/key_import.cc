@@ -10,9 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "importer/s3/version_copy.h"
 #include "replication/transfer/etags.h"
-#include "replication/transfer/version_attributes.h"
-#include "replication/transfer/version_copy.h"
+#include "replication/transfer/version_requests.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -211,7 +211,7 @@ class KeyImport {
   absl::Status ReadCopy(const Entry& copy) {
     StoreRequest request = job_.VersionRequest(work_.key, copy);
     for (uint64_t first = 0; first < copy.size_bytes; first += kCopyReadBytes) {
-      request.headers["range"] = absl::StrCat("bytes=", first, "-", first + kCopyReadBytes - 1);
+      SetRange(first, kCopyReadBytes, request);
       RETURN_IF_ERROR(job_.destination.CallWithRetries(request).status());
     }
     return absl::OkStatus();
@@ -222,9 +222,9 @@ class KeyImport {
     for (const auto& [original, copy] : plan.present) {
       const Entry& entry = work_.source[original];
       if (entry.is_marker) continue;
-      ASSIGN_OR_RETURN(const bool same,
-                       HasSameTags(job_, work_.key, entry, work_.destination[copy]));
-      if (!same) {
+      ASSIGN_OR_RETURN(const std::optional<StoreRequest> update,
+                       PlanTags(job_, work_.key, entry, work_.destination[copy]));
+      if (update.has_value()) {
         return absl::FailedPreconditionError(
             "its copy has other tags; --refresh-tags replaces them");
       }

@@ -42,6 +42,7 @@
 #include "replication/source_reports.h"
 #include "replication/transfer/http_client.h"
 #include "replication/transfer/store.h"
+#include "replication/transfer/version_requests.h"
 
 namespace ballast::replication {
 namespace {
@@ -92,8 +93,7 @@ absl::StatusOr<DataResult> CompareData(client::Client& client, s3::KeyRingStore&
     if (range.offset + range.size == s3::PlainSizeOf(version))
       range.size = version.size_bytes() - range.offset;
   }
-  request.headers["range"] =
-      absl::StrCat("bytes=", range.offset, "-", range.offset + range.size - 1);
+  s3::importer::SetRange(range.offset, range.size, request);
   const auto compare = [&]() -> absl::StatusOr<DataResult> {
     ASSIGN_OR_RETURN(const auto source,
                      OpenSourceRange(client, ring, version, range.offset, range.size, KiB(256)));

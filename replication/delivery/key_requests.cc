@@ -25,9 +25,8 @@
 #include "replication/limitations/limitation.h"
 #include "replication/transfer/setting_documents.h"
 #include "replication/transfer/verified_upload.h"
-#include "replication/transfer/version_copy.h"
+#include "replication/transfer/version_requests.h"
 #include "s3/api/objects/encryption.h"
-#include "s3/api/parameters.h"
 
 namespace ballast::replication {
 namespace {
@@ -63,11 +62,6 @@ bool RefusesAcls(const absl::Status& status) {
   return !IsBucketFailure(status) &&
          (absl::IsUnimplemented(status) || absl::IsInvalidArgument(status) ||
           absl::IsPermissionDenied(status));
-}
-
-void AddKeptId(const v1::ObjectInfo& entry, Headers& headers) {
-  if (s3::IsKeptVersionId(entry.version_id()))
-    headers[s3::kVersionIdHeader] = s3::VersionIdOf(entry);
 }
 
 absl::Status CheckVersionId(const std::string& id) {
@@ -151,34 +145,29 @@ absl::Status KeyRequests::CheckObjectLock() {
 absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
                                                   const ReplicaOrigin& origin,
                                                   const RemoteEntry* newest) {
-  Upload upload = PlanUpload(version, traits_);
-  Headers& headers = upload.attributes;
   // Some stores would ignore the lock.
-  if (headers.contains("x-amz-object-lock-mode") ||
-      headers.contains("x-amz-object-lock-legal-hold")) {
-    RETURN_IF_ERROR(CheckObjectLock());
-  }
+  if (LockOf(version).is_locked()) RETURN_IF_ERROR(CheckObjectLock());
   Limitations omitted;
-  if (!traits_.is_ballast()) omitted = ReduceInAdvance(context_.link.limitations().lacks(), upload);
+  const auto encrypt = [&](const Headers& mode, Headers& added) -> absl::Status {
+    RETURN_IF_ERROR(context_.link.AddEncryption(name_, mode, added));
+    const std::string key_id(s3::param::kSseKmsKey.name);
+    if (mode.contains(key_id) && HeaderOf(added, key_id) != HeaderOf(mode, key_id))
+      omitted.insert(Limitation::kNamedKeys);
+    if (!added.contains(std::string(s3::param::kSse.name))) omitted.insert(Limitation::kEncryption);
+    return absl::OkStatus();
+  };
+  ASSIGN_OR_RETURN(Upload upload, PlanUpload(version, traits_, encrypt));
+  Headers& headers = upload.attributes;
+  if (!traits_.is_ballast())
+    omitted.merge(ReduceInAdvance(context_.link.limitations().lacks(), upload));
   if (!traits_.is_ballast() && !upload.checksum_kind.has_value() &&
       !s3::ChecksumsOf(version).empty())
     omitted.insert(Limitation::kChecksums);
   if (!traits_.versioned && version.version_id() != 0) omitted.insert(Limitation::kVersions);
-  if (s3::IsEncrypted(version) && !s3::HasCustomerKey(version)) {
-    const auto pairs = s3::EncryptionHeaders(s3::MetadataOf(version, s3::kEncryptionName));
-    const Headers mode(pairs.begin(), pairs.end());
-    RETURN_IF_ERROR(context_.link.AddEncryption(name_, mode, headers));
-    const std::string key_id(s3::param::kSseKmsKey.name);
-    if (mode.contains(key_id) && HeaderOf(headers, key_id) != HeaderOf(mode, key_id))
-      omitted.insert(Limitation::kNamedKeys);
-    if (!headers.contains(std::string(s3::param::kSse.name)))
-      omitted.insert(Limitation::kEncryption);
-  }
   RETURN_IF_ERROR(NoteOmitted(std::move(omitted)));
   if (traits_.is_ballast()) {
     headers[s3::kReplicaHeader] = origin.Text();
-    headers[std::string(s3::param::kImportedTime.name)] = absl::StrCat(origin.unix_ms);
-    AddKeptId(version, headers);
+    s3::importer::KeepTimeAndId(origin.unix_ms, s3::VersionIdOf(version), headers);
   } else {
     headers[kOriginMetadata] = OriginMetadata(origin, name_);
   }
@@ -277,8 +266,8 @@ absl::StatusOr<StoreReply> KeyRequests::DeleteCurrent(uint64_t unix_ms, const Re
   request.headers = ConditionOn(newest);
   request.headers.erase("if-none-match");
   if (traits_.is_ballast()) {
-    request.headers[std::string(s3::param::kImportedTime.name)] = absl::StrCat(unix_ms);
-    if (marker != nullptr) AddKeptId(*marker, request.headers);
+    s3::importer::KeepTimeAndId(unix_ms, marker == nullptr ? "" : s3::VersionIdOf(*marker),
+                                request.headers);
   }
   request.at_most_once = traits_.versioned && !traits_.is_ballast();
   absl::StatusOr<StoreReply> reply = Write(request);
@@ -382,11 +371,9 @@ absl::Status KeyRequests::UpdateTags(const v1::ObjectInfo& version, const StoreR
     return wanted.empty() ? absl::OkStatus() : NoteOmitted({Limitation::kTags});
   ASSIGN_OR_RETURN(const s3::Tags found, s3::importer::ReadTags(context_.link.store(), replica));
   if (wanted == found) return absl::OkStatus();
-  const absl::Status status =
-      Write(wanted.empty()
-                ? replica.With("DELETE", {{"tagging", ""}})
-                : s3::importer::AttributeRequest(replica, "tagging", s3::TaggingDocument(wanted)))
-          .status();
+  const absl::Status status = Write(wanted.empty() ? replica.With("DELETE", {{"tagging", ""}})
+                                                   : s3::importer::TagsRequest(replica, wanted))
+                                  .status();
   const bool is_refused = (absl::IsUnimplemented(status) && IsUnsupported(status)) ||
                           (found.empty() && ErrorCodeOf(status) == "InvalidTag");
   return is_refused ? NoteOmitted({Limitation::kTags}) : status;
@@ -397,16 +384,15 @@ absl::Status KeyRequests::UpdateLock(const v1::ObjectInfo& version, const StoreR
   const bool has_hold = version.lock().legal_hold() != v1::LEGAL_HOLD_UNSPECIFIED;
   if (wanted.mode.empty() && !has_hold) return absl::OkStatus();
   const absl::Status locks = CheckObjectLock();
-  if (absl::IsFailedPrecondition(locks) && wanted.mode.empty() && !wanted.held)
-    return absl::OkStatus();
+  if (absl::IsFailedPrecondition(locks) && !wanted.is_locked()) return absl::OkStatus();
   RETURN_IF_ERROR(locks);
   ASSIGN_OR_RETURN(const s3::importer::VersionLock found,
                    s3::importer::ReadLock(context_.link.store(), replica));
-  if (const auto retention = s3::importer::PlanRetention(replica, wanted, found)) {
-    RETURN_IF_ERROR(Write(*retention).status());
+  for (const StoreRequest& request :
+       s3::importer::PlanLock(replica, wanted, found, /*releases_hold=*/has_hold)) {
+    RETURN_IF_ERROR(Write(request).status());
   }
-  if (!has_hold || wanted.held == found.held) return absl::OkStatus();
-  return Write(s3::importer::LegalHoldRequest(replica, wanted.held)).status();
+  return absl::OkStatus();
 }
 
 namespace {

@@ -10,7 +10,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/stored_access.h"
@@ -64,9 +63,7 @@ void PlanSplit(const v1::ObjectInfo& version, const RemoteTraits& remote, Upload
   if (!remote.is_ballast()) upload.whole_digests.clear();
   if (upload.whole_digests.empty() || s3::IsEncrypted(version)) return;
   // The destination verifies the CRC from the original write, so the source has nothing to hash.
-  upload.checksum_kind = s3::ChecksumKind::kCrc32c;
-  upload.checksum = absl::Base64Escape(
-      absl::HexStringToBytes(absl::StrCat(absl::Hex(version.crc32c(), absl::kZeroPad8))));
+  s3::importer::VerifyByCrc32c(version.crc32c(), upload);
   upload.etag.clear();
   upload.hashing = Upload::Hashing::kNone;
 }
@@ -85,32 +82,34 @@ void AddMetadataHeader(const v1::UserMetadata& entry, Headers& headers) {
   headers[name] = std::string(absl::StripAsciiWhitespace(value));
 }
 
-Headers AttributesOf(const v1::ObjectInfo& version, const RemoteTraits& remote) {
+s3::importer::VersionAttributes AttributesOf(const v1::ObjectInfo& version,
+                                             const RemoteTraits& remote) {
   const auto path = remote.is_ballast() ? s3::ObjectPath::kToBallast : s3::ObjectPath::kToOther;
   // An unknown ACL must not arrive as the default.
   const bool sends_entries = remote.is_ballast() && !s3::HasUnknownAccess(version);
-  Headers headers;
+  s3::importer::VersionAttributes attributes;
+  Headers& description = attributes.description;
   for (const v1::UserMetadata& entry : version.metadata()) {
     const s3::ObjectAttribute& row = s3::AttributeOf(entry.name());
     if (row.PassesAsIs(path) || (!sends_entries && row.is_foreign()))
-      AddMetadataHeader(entry, headers);
+      AddMetadataHeader(entry, description);
   }
-  headers.erase(kOriginMetadata);
-  headers.erase("x-amz-meta-snowball-auto-extract");  // a request to extract
-  headers.erase(s3::kTaggingName);
-  if (const s3::Tags tags = s3::DecodeTags(s3::MetadataOf(version, s3::kTaggingName));
-      !tags.empty()) {
-    headers[s3::kTaggingName] = s3::EncodeTags(tags);
-  }
-  LockOf(version).AddTo(headers);
-  if (sends_entries) {
-    headers[s3::kEntriesHeader] = s3::EncodeEntries(version, path);
-  } else if (s3::IsPrivate(version)) {
-    headers[s3::kAclName] = s3::kPrivate;
-  }
+  description.erase(kOriginMetadata);
+  description.erase(s3::kTaggingName);
   // Stores differ in their default.
-  if (!remote.is_ballast()) headers.try_emplace("content-type", "binary/octet-stream");
-  return headers;
+  if (!remote.is_ballast()) description.try_emplace("content-type", "binary/octet-stream");
+  attributes.tags = s3::DecodeTags(s3::MetadataOf(version, s3::kTaggingName));
+  if (sends_entries) {
+    attributes.access[s3::kEntriesHeader] = s3::EncodeEntries(version, path);
+  } else if (s3::IsPrivate(version)) {
+    attributes.access[s3::kAclName] = s3::kPrivate;
+  }
+  attributes.lock = LockOf(version);
+  if (!s3::HasCustomerKey(version)) {  // whose bytes are sent as they are stored
+    const auto mode = s3::EncryptionHeaders(s3::MetadataOf(version, s3::kEncryptionName));
+    attributes.encryption.insert(mode.begin(), mode.end());
+  }
+  return attributes;
 }
 
 // Returns whether they are the version's own.
@@ -237,14 +236,12 @@ s3::importer::VersionLock LockOf(const v1::ObjectInfo& version) {
   return lock;
 }
 
-Upload PlanUpload(const v1::ObjectInfo& version, bool to_ballast) {
-  return PlanUpload(version, RemoteTraits{.bucket_id = to_ballast ? BucketIdOf("", "") : ""});
-}
-
-Upload PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote) {
+absl::StatusOr<Upload> PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote,
+                                  s3::importer::Encrypt encrypt) {
   const bool to_ballast = remote.is_ballast();
   Upload upload;
-  upload.attributes = AttributesOf(version, remote);
+  ASSIGN_OR_RETURN(upload.attributes,
+                   s3::importer::CreationHeaders(AttributesOf(version, remote), encrypt));
   upload.size_bytes = s3::PlainSizeOf(version);
   upload.to_ballast = to_ballast;
   // Other stores need Content-MD5 for a bucket with object lock.
@@ -265,15 +262,8 @@ Upload PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote) {
       upload.hashing = Upload::Hashing::kNone;
     }
   }
-  for (const auto& [name, value] : s3::ChecksumsOf(version)) {
-    const std::optional<s3::ChecksumKind> kind = s3::ChecksumKindOfHeader(name);
-    const bool is_composite = absl::StrContains(value, '-');
-    if (kind.has_value() &&
-        (is_composite ? keeps_parts : upload.parts.empty() || s3::IsCrc(*kind))) {
-      upload.checksum_kind = kind;
-      upload.checksum = value;
-    }
-  }
+  const client::MetadataPairs checksums = s3::ChecksumsOf(version);
+  s3::importer::KeepChecksum(Headers(checksums.begin(), checksums.end()), keeps_parts, upload);
   if (upload.parts.empty() && upload.size_bytes > s3::importer::kUnsplitBytesMax)
     PlanSplit(version, remote, upload);
   return upload;

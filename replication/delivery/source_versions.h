@@ -22,7 +22,7 @@
 #include "replication/remote_link.h"
 #include "replication/transfer/http_client.h"
 #include "replication/transfer/verified_upload.h"
-#include "replication/transfer/version_copy.h"
+#include "replication/transfer/version_requests.h"
 
 namespace ballast::replication {
 
@@ -39,9 +39,11 @@ absl::StatusOr<std::vector<v1::ObjectInfo>> ListSourceKey(client::Client& client
 
 s3::importer::VersionLock LockOf(const v1::ObjectInfo& version);
 
-// Everything that the metadata decides: headers, parts, digests. It has no origin, condition or callback yet. Pure.
-s3::importer::Upload PlanUpload(const v1::ObjectInfo& version, bool to_ballast);
-s3::importer::Upload PlanUpload(const v1::ObjectInfo& version, const RemoteTraits& remote);
+// Everything that the metadata decides: headers, encryption, parts, digests. It has no origin, condition or
+// callback yet. Errors: those of `encrypt`.
+absl::StatusOr<s3::importer::Upload> PlanUpload(const v1::ObjectInfo& version,
+                                                const RemoteTraits& remote,
+                                                s3::importer::Encrypt encrypt);
 
 // Makes an error of the source one that no destination gives: CANCELLED, or FAILED_PRECONDITION.
 absl::Status SourceError(const absl::Status& status);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replication/transfer/version_copy.h"
+#include "importer/s3/version_copy.h"
 
-#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -11,16 +10,16 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "catalog/objects/object_facts.h"
 #include "catalog/objects/replicas.h"
 #include "catalog/protocol/version_ids.h"
-#include "catalog/protocol/xml.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "replication/transfer/etags.h"
 #include "replication/transfer/object_acls.h"
 #include "replication/transfer/remote_store.h"
 #include "replication/transfer/verified_upload.h"
-#include "replication/transfer/version_attributes.h"
+#include "replication/transfer/version_requests.h"
 #include "s3/body/checksum.h"
 
 namespace ballast::s3::importer {
@@ -40,7 +39,7 @@ absl::Status ExplainSourceError(const absl::Status& status) {
 StoreRequest PinnedRead(const BucketJob& job, const std::string& key, const Entry& entry) {
   StoreRequest request = job.SourceRequest(key, entry);
   AskForAccess(job, request);
-  if (!entry.etag.empty()) request.headers["if-match"] = absl::StrCat("\"", entry.etag, "\"");
+  if (!entry.etag.empty()) request.headers["if-match"] = Quoted(entry.etag);
   return request;
 }
 
@@ -73,8 +72,39 @@ absl::StatusOr<Headers> HeadSource(const BucketJob& job, const std::string& key,
   return reply.status();
 }
 
-void AskToKeepId(const Entry& entry, Headers& headers) {
-  if (CanKeepVersionId(entry.version_id)) headers[kVersionIdHeader] = entry.version_id;
+// Longer than the clock skew that signatures allow, so the destination sees a future date.
+constexpr absl::Duration kPlaceholderRetention = absl::Minutes(20);
+
+absl::Status PutAttribute(const BucketJob& job, const StoreRequest& request) {
+  return job.options.dry_run ? absl::OkStatus() : job.destination.Call(request).status();
+}
+
+absl::StatusOr<bool> RefreshLock(const BucketJob& job, const StoreRequest& original,
+                                 const StoreRequest& copy) {
+  ASSIGN_OR_RETURN(const VersionLock wanted, ReadLock(job.source, original));
+  ASSIGN_OR_RETURN(const VersionLock found, ReadLock(job.destination, copy));
+  if ((found.held && !wanted.held) || found.until > wanted.until) {
+    job.report.AddNote(job.bucket, absl::StrCat("lock of ", copy.key),
+                       "it is stronger in the destination, and an import never weakens a lock");
+  }
+  const std::vector<StoreRequest> requests = PlanLock(copy, wanted, found, /*releases_hold=*/false);
+  for (const StoreRequest& request : requests) RETURN_IF_ERROR(PutAttribute(job, request));
+  return !requests.empty();
+}
+
+void NoteOmittedAttributes(const BucketJob& job, const std::string& key, const Headers& described) {
+  if (described.contains(kExtractHeader)) {
+    job.report.AddNote(job.bucket, absl::StrCat("metadata of ", key),
+                       "snowball-auto-extract is a request to extract, and was left out");
+  }
+  if (described.contains("x-amz-missing-meta")) {
+    job.report.AddNote(job.bucket, absl::StrCat("metadata of ", key),
+                       "the source cannot send some of it as headers");
+  }
+  if (const std::string name = HeaderOf(described, "x-amz-storage-class");
+      !name.empty() && name != "STANDARD") {
+    job.report.AddNote(job.bucket, "storage classes", "imported objects are STANDARD");
+  }
 }
 
 void NoteNewId(const BucketJob& job, const Entry& entry, const Entry& copy) {
@@ -116,41 +146,64 @@ class VersionCopy {
       ++counts.size_only;
     }
     if (copy.etag != entry_.etag) ++counts.new_etags;
-    if (has_placeholder_) RETURN_IF_ERROR(RemovePlaceholder(job_, key_, copy));
+    if (has_placeholder_) {
+      RETURN_IF_ERROR(PutAttribute(job_, EndRetentionRequest(job_.VersionRequest(key_, copy))));
+    }
     copy.origin_etag = entry_.etag;
     return copy;
   }
 
  private:
+  // `described` are the headers of the source's response to GET or, with `from_head`, to HEAD.
+  absl::StatusOr<VersionAttributes> ReadAttributes(const Headers& described, bool from_head) {
+    const StoreRequest original = job_.SourceRequest(key_, entry_);
+    VersionAttributes attributes;
+    for (const auto& [name, value] : described) {
+      if (IsCopiedHeader(name)) attributes.description[name] = value;
+    }
+    attributes.description[kOriginHeader] = OriginOf(entry_);
+    if (!HeaderOf(described, "x-amz-server-side-encryption").empty()) {
+      attributes.encryption = described;
+    }
+    // Not every store counts the tags in its response to HEAD.
+    if (from_head || described.contains("x-amz-tagging-count")) {
+      ASSIGN_OR_RETURN(attributes.tags, ReadTags(job_.source, original));
+    }
+    RETURN_IF_ERROR(AddObjectAcl(job_, original, described, attributes.access));
+    if (job_.source_locks && job_.destination_locks) {
+      ASSIGN_OR_RETURN(attributes.lock, ReadLock(job_.source, original));
+      // A default that only the destination has is meant for what is imported, too.
+      has_placeholder_ = attributes.lock.mode.empty() && job_.destination_retains;
+    }
+    if (has_placeholder_) {
+      attributes.lock.SetRetention("GOVERNANCE", RealClock().WallNow() + kPlaceholderRetention);
+    }
+    return attributes;
+  }
+
   absl::Status Describe(const Headers& described, bool from_head) {
-    ASSIGN_OR_RETURN(NewAttributes attributes,
-                     ReadAttributes(job_, key_, entry_, described, from_head));
-    upload_.attributes = std::move(attributes.headers);
-    AskToKeepId(entry_, upload_.attributes);
-    has_placeholder_ = attributes.has_placeholder;
+    NoteOmittedAttributes(job_, key_, described);
+    ASSIGN_OR_RETURN(const VersionAttributes attributes, ReadAttributes(described, from_head));
+    const auto encrypt = [this](const Headers& mode, Headers& headers) {
+      return job_.kms->AddEncryption(job_.destination, upload_.object, mode, headers);
+    };
+    ASSIGN_OR_RETURN(upload_.attributes, CreationHeaders(attributes, encrypt));
+    KeepTimeAndId(entry_.modified_unix_ms, entry_.version_id, upload_.attributes);
     if (!job_.options.ignore_etags &&
         ClassifyEtag(entry_.etag, entry_.size_bytes,
                      HeaderOf(described, "x-amz-server-side-encryption"))
             .is_digest) {
       upload_.etag = entry_.etag;
     }
-    for (const auto& [name, value] : described) {
-      if (const std::optional<ChecksumKind> kind = ChecksumKindOfHeader(name)) {
-        upload_.checksum_kind = kind;
-        upload_.checksum = value;
-      }
-    }
     return absl::OkStatus();
   }
-
-  bool ChecksumIsComposite() const { return absl::StrContains(upload_.checksum, '-'); }
 
   absl::Status PrepareWhole() {
     auto response = OpenWithChecksum(job_.source, PinnedRead(job_, key_, entry_));
     RETURN_IF_ERROR(ExplainSourceError(response.status()));
     whole_ = *std::move(response);
     RETURN_IF_ERROR(Describe(whole_->headers(), /*from_head=*/false));
-    if (ChecksumIsComposite()) upload_.checksum_kind.reset();
+    KeepChecksum(whole_->headers(), /*keeps_parts=*/false, upload_);
     upload_.read = [this](uint64_t /*offset*/, uint64_t /*size*/) { return std::move(whole_); };
     return absl::OkStatus();
   }
@@ -187,11 +240,12 @@ class VersionCopy {
       upload_.parts = EvenParts(entry_.size_bytes);
       upload_.etag.clear();
     }
-    std::optional<ChecksumKind>& kind = upload_.checksum_kind;
-    const bool full = HeaderOf(described, "x-amz-checksum-type") == "FULL_OBJECT" ||
-                      kind == ChecksumKind::kCrc64Nvme;
-    if (kind.has_value() && !(ChecksumIsComposite() ? keeps_parts : full && IsCrc(*kind))) {
-      kind.reset();
+    KeepChecksum(described, keeps_parts, upload_);
+    // Some stores leave out the suffix of a composite checksum.
+    if (!absl::StrContains(upload_.checksum, '-') &&
+        HeaderOf(described, "x-amz-checksum-type") != "FULL_OBJECT" &&
+        upload_.checksum_kind != ChecksumKind::kCrc64Nvme) {
+      upload_.checksum_kind.reset();
     }
     // The object's ETag verifies the destination's MD5s. Only a remote source may be to blame.
     if (!upload_.etag.empty() && job_.source.is_on_disks())
@@ -204,7 +258,7 @@ class VersionCopy {
   void ReadInRanges() {
     upload_.read = [this](uint64_t offset, uint64_t size) {
       StoreRequest get = PinnedRead(job_, key_, entry_);
-      get.headers["range"] = absl::StrCat("bytes=", offset, "-", offset + size - 1);
+      SetRange(offset, size, get);
       return job_.source.Open(get);
     };
   }
@@ -250,6 +304,8 @@ class VersionCopy {
   const Entry& entry_;
   Upload upload_;
   std::unique_ptr<HttpResponse> whole_;
+  // The version has no retention, but the destination's default would give it one. The upload then
+  // asks for a short one instead, which is ended afterwards.
   bool has_placeholder_ = false;
 };
 
@@ -259,8 +315,7 @@ absl::StatusOr<Entry> CopyMarker(const BucketJob& job, const std::string& key, c
   // A conditional delete adds no marker unless a version is current.
   request.at_most_once = current == nullptr || current->is_marker;
   if (!request.at_most_once) request.headers = ConditionOn(current);
-  request.headers["x-amz-ballast-modified-ms"] = absl::StrCat(entry.modified_unix_ms);
-  AskToKeepId(entry, request.headers);
+  KeepTimeAndId(entry.modified_unix_ms, entry.version_id, request.headers);
   ASSIGN_OR_RETURN(const StoreReply reply, job.destination.Call(request));
   if (HeaderOf(reply.headers, "x-amz-delete-marker") != "true") {
     return absl::AbortedError("the destination added no delete marker");
@@ -296,100 +351,30 @@ bool NeedsCustomerKey(const absl::Status& status) {
   return absl::IsFailedPrecondition(status) && status.message() == kCustomerKeyReason;
 }
 
-namespace {
-
-constexpr absl::Duration kRetentionMin = absl::Seconds(2);
-
-std::string RetentionDate(absl::Time time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
+absl::StatusOr<std::optional<StoreRequest>> PlanTags(const BucketJob& job, const std::string& key,
+                                                     const Entry& entry, const Entry& copy) {
+  const StoreRequest target = job.VersionRequest(key, copy);
+  ASSIGN_OR_RETURN(const Tags wanted, ReadTags(job.source, job.SourceRequest(key, entry)));
+  ASSIGN_OR_RETURN(const Tags found, ReadTags(job.destination, target));
+  if (wanted == found) return std::nullopt;
+  return TagsRequest(target, wanted);
 }
 
-absl::StatusOr<std::string> ReadLockDocument(Store& store, const StoreRequest& version,
-                                             const char* subresource) {
-  absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{subresource, ""}}));
-  const std::string code = ErrorCodeOf(reply.status());
-  // The last two are SeaweedFS's.
-  if (code == "NoSuchObjectLockConfiguration" || code == "NoSuchObjectLegalHold" ||
-      code == "ObjectLockConfigurationNotFoundError") {
-    return "";
+absl::StatusOr<bool> RefreshAttributes(const BucketJob& job, const std::string& key,
+                                       const Entry& entry, const Entry& copy) {
+  const StoreRequest original = job.SourceRequest(key, entry);
+  const StoreRequest target = job.VersionRequest(key, copy);
+  bool changed = false;
+  if (job.source_locks && job.destination_locks) {
+    ASSIGN_OR_RETURN(changed, RefreshLock(job, original, target));
   }
-  RETURN_IF_ERROR(reply.status());
-  return std::move(reply->body);
-}
-
-}  // namespace
-
-void VersionLock::SetRetention(std::string new_mode, absl::Time new_until) {
-  if (new_until <= RealClock().WallNow() + kRetentionMin) return;
-  mode = std::move(new_mode);
-  until = absl::FromUnixMillis(absl::ToUnixMillis(new_until));
-}
-
-void VersionLock::AddTo(Headers& headers) const {
-  if (!mode.empty()) {
-    headers["x-amz-object-lock-mode"] = mode;
-    headers["x-amz-object-lock-retain-until-date"] = RetentionDate(until);
-  }
-  if (held) headers["x-amz-object-lock-legal-hold"] = "ON";
-}
-
-// Not from the headers of GET, which silently lack the lock if the key may not read it.
-absl::StatusOr<VersionLock> ReadLock(Store& store, const StoreRequest& version) {
-  ASSIGN_OR_RETURN(const std::string retention, ReadLockDocument(store, version, "retention"));
-  ASSIGN_OR_RETURN(const std::string hold, ReadLockDocument(store, version, "legal-hold"));
-  VersionLock lock;
-  lock.held = RootText(hold, "Status") == "ON";
-  const std::string mode = RootText(retention, "Mode");
-  if (mode.empty()) return lock;
-  absl::Time until;
-  if (!absl::ParseTime(absl::RFC3339_full, RootText(retention, "RetainUntilDate"), &until,
-                       nullptr)) {
-    return absl::InvalidArgumentError("its retention has an invalid date");
-  }
-  lock.SetRetention(mode, until);
-  return lock;
-}
-
-absl::StatusOr<Tags> ReadTags(Store& store, const StoreRequest& version) {
-  const absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{"tagging", ""}}));
-  if (absl::IsUnimplemented(reply.status()) || ErrorCodeOf(reply.status()) == "NoSuchTagSet")
-    return Tags();
-  RETURN_IF_ERROR(reply.status());
-  pugi::xml_document document;
-  const auto root = ParseRoot(document, reply->body, "Tagging");
-  if (!root.ok()) return absl::InvalidArgumentError("its tags are not a Tagging document");
-  Tags tags;
-  for (const pugi::xml_node tag : root->child("TagSet").children("Tag")) {
-    tags[tag.child_value("Key")] = tag.child_value("Value");
-  }
-  return tags;
-}
-
-StoreRequest AttributeRequest(const StoreRequest& version, const char* subresource,
-                              std::string document) {
-  StoreRequest request = version.With("PUT", {{subresource, ""}});
-  request.document = std::move(document);
-  return request;
-}
-
-StoreRequest LegalHoldRequest(const StoreRequest& version, bool held) {
-  return AttributeRequest(
-      version, "legal-hold",
-      absl::StrCat("<LegalHold><Status>", held ? "ON" : "OFF", "</Status></LegalHold>"));
-}
-
-std::optional<StoreRequest> PlanRetention(const StoreRequest& version, const VersionLock& wanted,
-                                          const VersionLock& found) {
-  const std::string mode = found.mode == "COMPLIANCE" ? found.mode : wanted.mode;
-  if (wanted.mode.empty() || (wanted.until <= found.until && mode == found.mode))
-    return std::nullopt;
-  pugi::xml_document document;
-  const pugi::xml_node root = AddRoot(document, "Retention");
-  AddText(root, "Mode", mode);
-  AddText(root, "RetainUntilDate", RetentionDate(std::max(wanted.until, found.until)));
-  StoreRequest request = AttributeRequest(version, "retention", ToText(document));
-  if (mode != found.mode) request.headers["x-amz-bypass-governance-retention"] = "true";
-  return request;
+  ASSIGN_OR_RETURN(const bool closed, RefreshObjectAcl(job, original, target));
+  changed |= closed;
+  if (!job.options.refresh_tags) return changed;
+  ASSIGN_OR_RETURN(const std::optional<StoreRequest> update, PlanTags(job, key, entry, copy));
+  if (!update.has_value()) return changed;
+  RETURN_IF_ERROR(PutAttribute(job, *update));
+  return true;
 }
 
 }  // namespace ballast::s3::importer
