@@ -6,7 +6,7 @@ ballast_library(replication_logic
     core/check_state.cc core/key_attempt.cc core/key_comparison.cc core/key_delivery.cc core/key_stores.cc
     core/reservation.cc
     transfer/etags.cc transfer/key_plan.cc transfer/listing_page.cc transfer/retry_after.cc
-    transfer/setting_documents.cc
+    transfer/setting_documents.cc transfer/store_errors.cc
   DEPS s3_logic)
 
 if(BALLAST_GRPC)

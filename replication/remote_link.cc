@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -212,11 +211,7 @@ absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& 
   }
   // Only the response to GET says why.
   const absl::Status refusal = store_.Open(Request(key, version_id)).status();
-  const std::string text = absl::AsciiStrToLower(refusal.message());
-  if (absl::IsInvalidArgument(refusal) &&
-      (absl::StrContains(text, "encrypt") || absl::StrContains(text, "customer"))) {
-    return entry;  // SSE-C, so it is foreign
-  }
+  if (s3::importer::AsksForCustomerKey(refusal)) return entry;  // so it is foreign
   return refusal.ok() || ErrorCodeOf(refusal) == "NoSuchKey"
              ? s3::importer::RefusalOf("destination", response->status(), "")
              : refusal;

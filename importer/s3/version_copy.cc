@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -25,15 +24,13 @@
 namespace ballast::s3::importer {
 namespace {
 
-constexpr char kCustomerKeyReason[] = "it is encrypted with a customer's key (SSE-C)";
+constexpr char kCustomerKeyCode[] = "NeedsCustomerKey";
 
-// Stores report a missing customer key only in the message of a 400.
 absl::Status ExplainSourceError(const absl::Status& status) {
-  const std::string text = absl::AsciiStrToLower(status.message());
-  return absl::IsInvalidArgument(status) &&
-                 (absl::StrContains(text, "encrypt") || absl::StrContains(text, "customer"))
-             ? absl::FailedPreconditionError(kCustomerKeyReason)
-             : status;
+  if (!AsksForCustomerKey(status)) return status;
+  return WithErrorCode(
+      absl::FailedPreconditionError("it is encrypted with a customer's key (SSE-C)"),
+      kCustomerKeyCode);
 }
 
 StoreRequest PinnedRead(const BucketJob& job, const std::string& key, const Entry& entry) {
@@ -50,8 +47,7 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> OpenWithChecksum(Store& source,
   asking.headers["x-amz-checksum-mode"] = "ENABLED";
   auto response = source.Open(asking);
   if (absl::IsInvalidArgument(response.status()) &&
-      (request.method == "HEAD" ||
-       absl::StrContains(response.status().message(), "checksum-mode"))) {
+      (request.method == "HEAD" || Mentions(response.status(), RefusalTopic::kChecksumMode))) {
     return source.Open(request);
   }
   return response;
@@ -348,7 +344,7 @@ absl::Status ProbeEntry(const BucketJob& job, const std::string& key, const Entr
 }
 
 bool NeedsCustomerKey(const absl::Status& status) {
-  return absl::IsFailedPrecondition(status) && status.message() == kCustomerKeyReason;
+  return ErrorCodeOf(status) == kCustomerKeyCode;
 }
 
 absl::StatusOr<std::optional<StoreRequest>> PlanTags(const BucketJob& job, const std::string& key,

@@ -78,7 +78,7 @@ absl::StatusOr<DataResult> CompareBodies(s3::importer::HttpResponse& source,
 // Stores report lost data with a 5xx response or a truncated body.
 bool MayBeLostData(const absl::Status& status) {
   return !s3::importer::IsUnreachable(status) && s3::importer::ErrorCodeOf(status) != "SlowDown" &&
-         !absl::StrContains(status.message(), ": HTTP 4");
+         s3::importer::HttpStatusOf(status) / 100 != 4;
 }
 
 // Compares a range of a version with the same range of the replica that the GET `request` names, and adds what the

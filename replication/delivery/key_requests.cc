@@ -74,7 +74,7 @@ absl::Status CheckVersionId(const std::string& id) {
 
 bool IsBucketFailure(const absl::Status& status) {
   return absl::c_linear_search(kBucketFailureCodes, ErrorCodeOf(status)) ||
-         (absl::IsInvalidArgument(status) && absl::StrContains(status.message(), ": HTTP 507"));
+         (absl::IsInvalidArgument(status) && s3::importer::HttpStatusOf(status) == 507);
 }
 
 KeyRequests::KeyRequests(const Context& context, const RemoteTraits& traits, uint64_t target,

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
@@ -72,22 +71,17 @@ Limitations DocumentedLimitations(absl::string_view url) {
 
 namespace {
 
+using s3::importer::RefusalTopic;
 using s3::importer::Upload;
 
-// Text by which a refusal, in lower case, names its cause.
-struct RefusalClue {
-  Limitation cause;
-  const char* text;
-};
-constexpr RefusalClue kRefusalClues[] = {
-    {Limitation::kTags, "x-amz-tagging"},
-    {Limitation::kTags, " invalidtag"},
-    {Limitation::kAcls, "x-amz-acl"},
-    {Limitation::kAcls, " acl"},
-    {Limitation::kRedirects, "x-amz-website-redirect-location"},
-    {Limitation::kChecksums, "checksum"},
-    {Limitation::kLargeMetadata, " metadatatoolarge"},
-    {Limitation::kUnequalParts, " invalidpart"},
+// How a refusal names its cause. The first that applies counts.
+constexpr std::pair<RefusalTopic, Limitation> kNamedCauses[] = {
+    {RefusalTopic::kTags, Limitation::kTags},
+    {RefusalTopic::kAcls, Limitation::kAcls},
+    {RefusalTopic::kRedirects, Limitation::kRedirects},
+    {RefusalTopic::kChecksums, Limitation::kChecksums},
+    {RefusalTopic::kLargeMetadata, Limitation::kLargeMetadata},
+    {RefusalTopic::kParts, Limitation::kUnequalParts},
 };
 
 bool EqualizeParts(Upload& upload) {
@@ -146,11 +140,10 @@ bool RemoveFromUpload(Limitation what, Upload& upload) {
 }
 
 bool IsGeneralRefusal(Limitation cause, const absl::Status& refusal) {
-  if (cause == Limitation::kUnequalParts) return absl::StrContains(refusal.message(), "the same");
+  if (cause == Limitation::kUnequalParts) return Mentions(refusal, RefusalTopic::kEqualParts);
   // A store may lack only one algorithm.
   return cause != Limitation::kChecksums && IsUnsupported(refusal) &&
-         (absl::IsUnimplemented(refusal) ||
-          absl::StrContains(refusal.message(), "Unsupported header"));
+         (absl::IsUnimplemented(refusal) || Mentions(refusal, RefusalTopic::kUnsupportedHeader));
 }
 
 }  // namespace
@@ -169,12 +162,9 @@ Limitations ReduceInAdvance(const Limitations& lacks, Upload& upload) {
 std::optional<Reduction> ReduceAfter(const absl::Status& refusal, Upload& upload) {
   std::vector<Limitation> suspects;
   if (absl::IsUnimplemented(refusal) || absl::IsInvalidArgument(refusal)) {
-    // Without the destination's name.
-    const std::string text =
-        absl::AsciiStrToLower(refusal.message().substr(refusal.message().find(':') + 1));
-    for (const RefusalClue& clue : kRefusalClues) {
-      if (absl::StrContains(text, clue.text) && RemoveFromUpload(clue.cause, upload))
-        return Reduction{clue.cause, /*is_named=*/true, IsGeneralRefusal(clue.cause, refusal)};
+    for (const auto& [topic, cause] : kNamedCauses) {
+      if (Mentions(refusal, topic) && RemoveFromUpload(cause, upload))
+        return Reduction{cause, /*is_named=*/true, IsGeneralRefusal(cause, refusal)};
     }
     if (absl::IsUnimplemented(refusal)) suspects.push_back(Limitation::kConditions);
     suspects.push_back(Limitation::kChecksums);

@@ -30,8 +30,7 @@ absl::StatusOr<bool> TryKmsUpload(Store& store, const StoreRequest& object,
   if (absl::IsUnavailable(reply.status()) && !absl::StrContains(code, "NotFound"))
     return reply.status();
   // Amazon denies the use of a key in this way, but a policy may also deny just this object.
-  const bool denies_key =
-      code == "AccessDenied" && absl::StrContains(reply.status().message(), "kms:");
+  const bool denies_key = code == "AccessDenied" && Mentions(reply.status(), RefusalTopic::kKmsKey);
   if (absl::IsUnimplemented(reply.status()) || absl::StartsWithIgnoreCase(code, "kms") ||
       code == "InvalidArgument" || code == "InvalidRequest" || denies_key) {
     return false;

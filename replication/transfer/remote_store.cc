@@ -81,9 +81,8 @@ absl::Status ExplainedRefusal(absl::string_view store, const StoreRequest& reque
   if (ErrorCodeOf(refusal) == "AccessDenied") add("request ", BucketOperationOf(request));
   if (response.status() == 407) add("", "the proxy needs other credentials");
   if (hint.empty()) return refusal;
-  return WithErrorCode(
-      absl::Status(refusal.code(), absl::StrCat(refusal.message(), " (", hint, ")")),
-      ErrorCodeOf(refusal));
+  const absl::Status explained(refusal.code(), absl::StrCat(refusal.message(), " (", hint, ")"));
+  return WithHttpStatus(WithErrorCode(explained, ErrorCodeOf(refusal)), response.status());
 }
 
 std::string PathOf(const StoreRequest& request) {
@@ -110,7 +109,7 @@ absl::Status RefusalOf(absl::string_view store, int status, absl::string_view bo
                                               : CodeOfHttpStatus(status),
                      absl::StrCat(store, ": HTTP ", status, code.empty() ? "" : " ", code,
                                   message.empty() ? "" : ": ", message));
-  return WithErrorCode(std::move(error), code);
+  return WithHttpStatus(WithErrorCode(std::move(error), code), status);
 }
 
 std::string TargetOf(const StoreRequest& request) {

@@ -5,7 +5,6 @@
 #include <atomic>
 #include <utility>
 
-#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
@@ -18,8 +17,6 @@
 namespace ballast::s3::importer {
 namespace {
 
-constexpr char kErrorCodePayload[] = "ballast/import-error-code";
-constexpr char kUnconvertibleCode[] = "Unconvertible";
 constexpr size_t kReplyBytesMax = MiB(32);
 
 class BufferedResponse final : public HttpResponse {
@@ -122,23 +119,6 @@ absl::StatusOr<std::string> ReadWholeBody(HttpResponse& response) {
     absl::StrAppend(&body, bytes);
   }
   return absl::InvalidArgumentError("a response is larger than 32 MiB");
-}
-
-std::string ErrorCodeOf(const absl::Status& status) {
-  return std::string(status.GetPayload(kErrorCodePayload).value_or(absl::Cord()));
-}
-
-absl::Status WithErrorCode(absl::Status status, absl::string_view code) {
-  status.SetPayload(kErrorCodePayload, absl::Cord(code));
-  return status;
-}
-
-absl::Status Unconvertible(absl::string_view reason) {
-  return WithErrorCode(absl::FailedPreconditionError(reason), kUnconvertibleCode);
-}
-
-bool IsUnconvertible(const absl::Status& status) {
-  return absl::IsFailedPrecondition(status) && ErrorCodeOf(status) == kUnconvertibleCode;
 }
 
 }  // namespace ballast::s3::importer

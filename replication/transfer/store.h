@@ -13,6 +13,7 @@
 #include "replication/transfer/http_client.h"
 #include "replication/transfer/listing_page.h"
 #include "replication/transfer/retry_after.h"
+#include "replication/transfer/store_errors.h"
 
 namespace ballast::s3::importer {
 
@@ -110,13 +111,5 @@ std::unique_ptr<HttpResponse> DocumentResponse(std::string document, Headers hea
 
 // INVALID_ARGUMENT if it is larger than 32 MiB.
 absl::StatusOr<std::string> ReadWholeBody(HttpResponse& response);
-
-// "NoSuchKey" and so on; empty if the error had no such code.
-std::string ErrorCodeOf(const absl::Status& status);
-absl::Status WithErrorCode(absl::Status status, absl::string_view code);
-
-// The error for data that no import can copy from its source.
-absl::Status Unconvertible(absl::string_view reason);
-bool IsUnconvertible(const absl::Status& status);
 
 }  // namespace ballast::s3::importer

@@ -38,6 +38,14 @@ TEST(LimitationsTest, ADenialOrATransientErrorIsNoMissingFeature) {
   EXPECT_TRUE(absl::IsUnavailable(Refusal(403, "RequestRateLimitExceeded")));
 }
 
+TEST(LimitationsTest, TheNameOfADestinationSaysNothingAboutItsRefusals) {
+  const absl::Status refusal = s3::importer::RefusalOf("destination customers", 400, "");
+  EXPECT_FALSE(s3::importer::AsksForCustomerKey(refusal));
+  EXPECT_EQ(s3::importer::HttpStatusOf(refusal), 400);
+  EXPECT_TRUE(s3::importer::AsksForCustomerKey(
+      Refusal(400, "InvalidRequest", "stored using a form of Server Side Encryption")));
+}
+
 TEST(LimitationsTest, OneInvalidTagSaysNothingAboutOtherObjects) {
   Upload upload = WithHeaders({{"x-amz-tagging", "a=b"}});
   Upload other = upload;
