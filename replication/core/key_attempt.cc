@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "common/base/status_macros.h"
 
 namespace ballast::replication {
@@ -93,9 +94,11 @@ absl::Status LaterObjectError() {
 }
 
 absl::Status ForeignObjectError() {
-  return absl::FailedPreconditionError(
+  absl::Status status = absl::FailedPreconditionError(
       "the destination has an object of this name that somebody else wrote; it is kept until it "
       "is deleted there");
+  status.SetPayload(kForeignObjectPayload, absl::Cord());
+  return status;
 }
 
 }  // namespace ballast::replication

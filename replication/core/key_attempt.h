@@ -41,7 +41,8 @@ struct KeyAttempt {
   v1::AcknowledgePendingKeysRequest::Key acknowledgement = {};
 };
 
-absl::Status ForeignObjectError();
+inline constexpr char kForeignObjectPayload[] = "ballast/foreign-object";
+absl::Status ForeignObjectError();  // has that payload
 absl::Status LaterObjectError();
 
 // Whether the store from whose copy the source was restored wrote `remote` after `entry`. Their

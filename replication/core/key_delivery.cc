@@ -13,6 +13,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -318,7 +319,13 @@ constexpr uint32_t kPausedRetryMs = 5'000;
 constexpr uint32_t kRetryMsMin = 1'000;
 constexpr uint32_t kRetryMsMax = 300'000;
 
-absl::Status PausedError() { return absl::FailedPreconditionError("its rule is disabled"); }
+constexpr char kPausedPayload[] = "ballast/paused-rule";
+
+absl::Status PausedError() {
+  absl::Status status = absl::FailedPreconditionError("its rule is disabled");
+  status.SetPayload(kPausedPayload, absl::Cord());
+  return status;
+}
 
 // Without versioning at the destination, every DELETE destroys data.
 bool SendsDeletions(const KeyRules& rules) {
@@ -412,7 +419,7 @@ KeyOutcome DeliverKey(const v1::PendingKey& key, const KeyRules& rules, KeyStore
   if (!error.ok()) {
     attempt.acknowledgement.set_error(ErrorText(error));
     attempt.acknowledgement.set_retry_after_ms(
-        error == PausedError()
+        error.GetPayload(kPausedPayload).has_value()
             ? kPausedRetryMs
             : std::min(kRetryMsMin << std::min<uint32_t>(key.failures(), 16), kRetryMsMax));
   }

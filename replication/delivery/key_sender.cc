@@ -202,7 +202,7 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
   KeyRules rules = RulesOfKey(key.key(), binding.target, link_.source_id(), *traits);
   rules.promoted = binding.bucket.promoted;
   KeyOutcome outcome = DeliverKey(key, rules, requests);
-  if (outcome.error == ForeignObjectError() &&
+  if (outcome.error.GetPayload(kForeignObjectPayload).has_value() &&
       AdoptImported(context_.client, binding, requests).value_or(false)) {
     outcome = DeliverKey(key, rules, requests);
   }
