@@ -259,8 +259,9 @@ absl::StatusOr<std::string> ReadIdentityFile(const std::string& key, const minio
 absl::StatusOr<api::Identities> ReadDiskIdentities(const minio::Deployment& deployment,
                                                    const MinioDisks& disks, Report& report,
                                                    const client::Cancellation& cancel) {
-  const auto fail = [&report](const std::string& key, absl::string_view reason) {
-    report.AddFailure(minio::kSystemBucket, key, "", reason, Report::Failure::kUnconvertible);
+  const auto fail = [&report](const std::string& key, absl::string_view reason,
+                              absl::string_view code = "") {
+    report.AddFailure(minio::kSystemBucket, key, "", reason, Report::Failure::kUnconvertible, code);
   };
   minio::IdentityFiles files;
   bool may_widen_rights = false;
@@ -282,7 +283,7 @@ absl::StatusOr<api::Identities> ReadDiskIdentities(const minio::Deployment& depl
     if (!minio::IsDiskFault(text.status())) RETURN_IF_ERROR(text.status());
     const absl::Status status = text.ok() ? files.Add(stored->key, *text) : text.status();
     if (status.ok()) continue;
-    fail(stored->key, status.message());
+    fail(stored->key, status.message(), ErrorCodeOf(status));
     may_widen_rights |= kind != minio::IdentityKind::kCredentials;
   }
   absl::StatusOr<api::Identities> identities =
@@ -378,14 +379,13 @@ absl::Status CheckMasterKey(const minio::Deployment& deployment, const MinioDisk
 
 absl::Status CheckNothingLocked(const Report& survey, const MinioDisks& disks) {
   if (disks.skips_locked) return absl::OkStatus();
-  for (const std::string& line : survey.FailureLines()) {
-    if (absl::StrContains(line, minio::kMasterKeyVariable)) return MasterKeyError(line);
-    if (absl::StrContains(line, minio::kVaultVariables)) {
-      return absl::PermissionDeniedError(absl::StrCat(
-          "cannot read MinIO's ", line, ". Set them to the values that MinIO last ran with"));
-    }
-  }
-  return absl::OkStatus();
+  const std::vector<std::string> locked = survey.FailureLines(minio::kNeedsMasterKeyCode);
+  if (!locked.empty()) return MasterKeyError(locked.front());
+  const std::vector<std::string> in_vault = survey.FailureLines(minio::kNeedsVaultCode);
+  if (in_vault.empty()) return absl::OkStatus();
+  return absl::PermissionDeniedError(
+      absl::StrCat("cannot read MinIO's ", in_vault.front(),
+                   ". Set them to the values that MinIO last ran with"));
 }
 
 absl::Status CheckDestinationKey(const AdminCall& admin, bool with_secrets) {

@@ -319,7 +319,9 @@ History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
     if (content.ok()) entry.etag = BareEtag(content->etag);
     entry.is_authenticated = content.ok() && !content->key.empty();
     const absl::Status problem = version.problem.ok() ? content.status() : version.problem;
-    entry.obstacle = absl::IsUnimplemented(problem) ? Unconvertible(problem.message()) : problem;
+    entry.obstacle = absl::IsUnimplemented(problem)
+                         ? WithErrorCode(Unconvertible(problem.message()), ErrorCodeOf(problem))
+                         : problem;
     if (problem.ok()) entry.obstacle = CheckStorable(key->key, record, entry);
     entry.stored = std::make_shared<const StoredVersion>(
         StoredVersion{key, version, std::move(content).value_or(minio::Content())});

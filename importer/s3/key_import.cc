@@ -75,9 +75,9 @@ class KeyImport {
            (absl::IsDataLoss(status) && attempt < kDataLossRetries);
   }
 
-  void Fail(const std::string& version_id, absl::string_view reason,
-            Failure kind = Failure::kFinal) {
-    job_.report.AddFailure(job_.bucket, work_.key, version_id, reason, kind);
+  void Fail(const std::string& version_id, absl::string_view reason, Failure kind = Failure::kFinal,
+            absl::string_view code = "") {
+    job_.report.AddFailure(job_.bucket, work_.key, version_id, reason, kind, code);
   }
 
   absl::Status ListAgain() {
@@ -136,7 +136,7 @@ class KeyImport {
         holds_back |= holds;
         Fail(entry.version_id,
              WithHeldBack(entry.obstacle.message(), holds ? work_.source.size() - i - 1 : 0),
-             Failure::kUnconvertible);
+             Failure::kUnconvertible, ErrorCodeOf(entry.obstacle));
       } else if (is_present[i] || !(holds_back || WasSkipped(entry))) {
         kept.push_back(entry);
       }

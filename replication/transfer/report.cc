@@ -17,12 +17,14 @@ constexpr size_t kListedMax = 10'000;
 }  // namespace
 
 void Report::AddFailure(const std::string& bucket, const std::string& key,
-                        const std::string& version_id, absl::string_view reason, Failure kind) {
+                        const std::string& version_id, absl::string_view reason, Failure kind,
+                        absl::string_view code) {
   const absl::MutexLock lock(&mu_);
   ++failures_by_kind_[kind];
   // The failure of a whole bucket is always listed.
   if (failures_.size() < kListedMax || key.empty()) {
-    failures_.emplace(Item(bucket, key, version_id), std::pair(std::string(reason), kind));
+    failures_.emplace(Item(bucket, key, version_id),
+                      Cause{std::string(reason), kind, std::string(code)});
   } else if (!failures_.contains({bucket, key, version_id})) {
     ++unlisted_failures_;
   }
@@ -35,10 +37,10 @@ void Report::RemoveFailure(const std::string& bucket, const std::string& key,
 }
 
 void Report::AddNote(const std::string& bucket, const std::string& subject,
-                     const std::string& reason) {
+                     const std::string& reason, absl::string_view code) {
   const absl::MutexLock lock(&mu_);
   if (notes_.size() < kListedMax) {
-    notes_.emplace(bucket, subject, reason);
+    notes_.emplace(Item(bucket, subject, reason), code);
   } else if (!notes_.contains({bucket, subject, reason})) {
     ++unlisted_notes_;
   }
@@ -48,7 +50,7 @@ bool Report::HasFailure(const std::string& bucket, const std::string& key,
                         const std::string& version_id, Failure kind) const {
   const absl::MutexLock lock(&mu_);
   const auto found = failures_.find({bucket, key, version_id});
-  return found != failures_.end() && found->second.second == kind;
+  return found != failures_.end() && found->second.kind == kind;
 }
 
 uint64_t Report::failures_of(Failure kind) const {
@@ -69,23 +71,25 @@ std::vector<Report::Item> Report::FailedVersions() const {
   return items;
 }
 
-std::vector<std::string> Report::FailureLines() const {
+std::vector<std::string> Report::FailureLines(absl::string_view code) const {
   const absl::MutexLock lock(&mu_);
   std::vector<std::string> lines;
   for (const auto& [item, failure] : failures_) {
+    if (!code.empty() && failure.code != code) continue;
     const auto& [bucket, key, version] = item;
     std::string line = key.empty() ? bucket : absl::StrCat(bucket, "/", key);
     if (!version.empty() && version != kNullVersion) absl::StrAppend(&line, " (", version, ")");
-    lines.push_back(PrintableText(absl::StrCat(line, line.empty() ? "" : ": ", failure.first)));
+    lines.push_back(PrintableText(absl::StrCat(line, line.empty() ? "" : ": ", failure.reason)));
   }
   return lines;
 }
 
-std::vector<std::string> Report::NoteLines() const {
+std::vector<std::string> Report::NoteLines(absl::string_view code) const {
   const absl::MutexLock lock(&mu_);
   std::vector<std::string> lines;
-  lines.reserve(notes_.size());
-  for (const auto& [bucket, subject, reason] : notes_) {
+  for (const auto& [item, own_code] : notes_) {
+    if (!code.empty() && own_code != code) continue;
+    const auto& [bucket, subject, reason] = item;
     lines.push_back(
         PrintableText(absl::StrCat(bucket, bucket.empty() ? "" : ": ", subject, ": ", reason)));
   }
@@ -145,13 +149,14 @@ std::string Report::Json() const {
                  {"notes", Object::array()},
                  {"failures", Object::array()}};
   const absl::MutexLock lock(&mu_);
-  for (const auto& [bucket, subject, reason] : notes_) {
+  for (const auto& [item, code] : notes_) {
+    const auto& [bucket, subject, reason] = item;
     json["notes"].push_back({{"bucket", bucket}, {"subject", subject}, {"reason", reason}});
   }
   for (const auto& [item, failure] : failures_) {
     const auto& [bucket, key, version] = item;
     json["failures"].push_back(
-        {{"bucket", bucket}, {"key", key}, {"version_id", version}, {"reason", failure.first}});
+        {{"bucket", bucket}, {"key", key}, {"version_id", version}, {"reason", failure.reason}});
   }
   json["unlisted_notes"] = unlisted_notes_;
   json["unlisted_failures"] = unlisted_failures_;

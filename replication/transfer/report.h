@@ -55,14 +55,16 @@ class Report {
   explicit Report(bool dry_run) : dry_run_(dry_run) {}
 
   // Data that is missing from the destination. The first reason for a version stays. An empty key
-  // stands for the bucket.
+  // stands for the bucket. `code` is the ErrorCodeOf its cause.
   void AddFailure(const std::string& bucket, const std::string& key, const std::string& version_id,
-                  absl::string_view reason, Failure kind = Failure::kTemporary);
+                  absl::string_view reason, Failure kind = Failure::kTemporary,
+                  absl::string_view code = "");
   // A later attempt has succeeded.
   void RemoveFailure(const std::string& bucket, const std::string& key,
                      const std::string& version_id);
   // Something other than data that was left out or changed. An empty bucket stands for all.
-  void AddNote(const std::string& bucket, const std::string& subject, const std::string& reason);
+  void AddNote(const std::string& bucket, const std::string& subject, const std::string& reason,
+               absl::string_view code = "");
 
   // Only of those that are listed.
   bool HasFailure(const std::string& bucket, const std::string& key, const std::string& version_id,
@@ -74,9 +76,9 @@ class Report {
 
   // The bucket, key and version id of each that is listed.
   std::vector<std::tuple<std::string, std::string, std::string>> FailedVersions() const;
-  // One printable line for each that is listed.
-  std::vector<std::string> FailureLines() const;
-  std::vector<std::string> NoteLines() const;
+  // One printable line for each that is listed; given a code, only for those that have it.
+  std::vector<std::string> FailureLines(absl::string_view code = "") const;
+  std::vector<std::string> NoteLines(absl::string_view code = "") const;
   std::string Text() const;
   std::string Json() const;
 
@@ -84,13 +86,17 @@ class Report {
 
  private:
   using Item = std::tuple<std::string, std::string, std::string>;
+  struct Cause {
+    std::string reason;
+    Failure kind;
+    std::string code;
+  };
 
   const bool dry_run_;
   mutable absl::Mutex mu_;
-  // Reason and kind by bucket, key and version.
-  std::map<Item, std::pair<std::string, Failure>> failures_ ABSL_GUARDED_BY(mu_);
+  std::map<Item, Cause> failures_ ABSL_GUARDED_BY(mu_);  // by bucket, key and version
   std::map<Failure, uint64_t> failures_by_kind_ ABSL_GUARDED_BY(mu_);
-  std::set<Item> notes_ ABSL_GUARDED_BY(mu_);  // bucket, subject and reason
+  std::map<Item, std::string> notes_ ABSL_GUARDED_BY(mu_);  // codes by bucket, subject and reason
   uint64_t unlisted_failures_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t unlisted_notes_ ABSL_GUARDED_BY(mu_) = 0;
 };

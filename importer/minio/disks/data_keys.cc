@@ -18,6 +18,7 @@
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
 #include "importer/minio/disks/deployment.h"
+#include "replication/transfer/store_errors.h"
 
 namespace ballast::s3::importer::minio {
 namespace {
@@ -26,7 +27,7 @@ constexpr size_t kWrappedKeyBytes = 48;  // with its tag
 constexpr size_t kWrappingIvBytes = 16;
 constexpr size_t kSealedPrefixBytes = 5;
 constexpr size_t kShownKeyIdBytesMax = 80;
-constexpr char kVaultFailureText[] = "MinIO's objects need Vault: ";
+constexpr char kVaultFailureCode[] = "MinioVaultFailure";
 
 std::string QuotedInContext(absl::string_view text) {
   constexpr absl::string_view kSpecial = "\"\\\n\r\t";
@@ -88,21 +89,20 @@ absl::StatusOr<std::string> OpenWithVault(const MasterKeys::Vault& vault, const 
       key = vault(key_id, ContextText(context), sealed);
     if (key.ok()) return key;
     if (!absl::IsFailedPrecondition(key.status())) {
-      return absl::Status(key.status().code(),
-                          absl::StrCat(kVaultFailureText, key.status().message()));
+      const std::string text = absl::StrCat("MinIO's objects need Vault: ", key.status().message());
+      return WithErrorCode(absl::Status(key.status().code(), text), kVaultFailureCode);
     }
     why = absl::StrCat(" do not open it (", key.status().message(), ")");
   }
-  return absl::UnimplementedError(absl::StrCat("it is encrypted with Vault's key '",
-                                               PrintableText(key_id.substr(0, kShownKeyIdBytesMax)),
-                                               "', and the variables ", kVaultVariables, why));
+  const std::string text = absl::StrCat("it is encrypted with Vault's key '",
+                                        PrintableText(key_id.substr(0, kShownKeyIdBytesMax)),
+                                        "', and the variables MINIO_KMS_VAULT_*", why);
+  return WithErrorCode(absl::UnimplementedError(text), kNeedsVaultCode);
 }
 
 }  // namespace
 
-bool IsVaultFailure(const absl::Status& status) {
-  return absl::StartsWith(status.message(), kVaultFailureText);
-}
+bool IsVaultFailure(const absl::Status& status) { return ErrorCodeOf(status) == kVaultFailureCode; }
 
 std::string FromBase64(absl::string_view text) {
   std::string bytes;
@@ -153,10 +153,10 @@ absl::StatusOr<std::string> OpenDataKey(const MasterKeys& keys, absl::string_vie
   if (key_id.empty() || absl::StartsWith(kms_secret_key, absl::StrCat(key_id, ":"))) {
     if (std::string key = UnwrapDataKey(master, sealed, context); !key.empty()) return key;
   }
-  return absl::UnimplementedError(absl::StrCat(
+  const std::string text = absl::StrCat(
       "it is encrypted with the key '", PrintableText(key_id.substr(0, kShownKeyIdBytesMax)),
-      "', and ", kMasterKeyVariable,
-      kms_secret_key.empty() ? " is not set" : " holds another key"));
+      "', and MINIO_KMS_SECRET_KEY", kms_secret_key.empty() ? " is not set" : " holds another key");
+  return WithErrorCode(absl::UnimplementedError(text), kNeedsMasterKeyCode);
 }
 
 absl::StatusOr<SealedFile> OpenFileHeader(absl::string_view kms_secret_key, absl::string_view key,

@@ -16,11 +16,9 @@ namespace ballast::s3::importer::minio {
 
 // The keys that MinIO's master key wraps (docs/internals/formats/minio_disk.md#encryption).
 
-// Every error about a wrong or missing master key names it.
-inline constexpr char kMasterKeyVariable[] = "MINIO_KMS_SECRET_KEY";
-
-// The same for Vault.
-inline constexpr char kVaultVariables[] = "MINIO_KMS_VAULT_*";
+// The ErrorCodeOf a data key that MinIO's master key, or its Vault, is needed for and does not open.
+inline constexpr char kNeedsMasterKeyCode[] = "NeedsMinioMasterKey";
+inline constexpr char kNeedsVaultCode[] = "NeedsMinioVault";
 
 struct MasterKeys {
   // Takes the key's name, the context and the ciphertext. FAILED_PRECONDITION: it does not open.
