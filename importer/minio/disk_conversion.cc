@@ -9,7 +9,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/functional/bind_front.h"
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "admin/methods/call.h"
@@ -394,9 +393,7 @@ absl::StatusOr<std::vector<std::string>> FollowRights(client::Client& client,
   RETURN_IF_ERROR(import.Run(destination, AdminOf(client, cancel), report));
   if (cancel.cancelled()) return absl::CancelledError("interrupted");
   std::vector<std::string> lines = report.FailureLines();
-  for (const std::string& note : report.NoteLines()) {
-    if (absl::StrContains(note, kOwnObjectsObjection)) lines.push_back(note);
-  }
+  for (const std::string& note : report.NoteLines(kWithheldCode)) lines.push_back(note);
   return lines;
 }
 

@@ -75,6 +75,7 @@ absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
                           "imported objects")
                     : absl::OkStatus();
   }
+  const absl::string_view callers_objection = objection;
   if (!is_risky || wanted.text.empty()) objection = "";
   if (is_policy && !wanted.text.empty() && !restrictions.ok() &&
       iam::LoadPolicy(wanted.text, job.bucket)->is_public) {
@@ -86,8 +87,9 @@ absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
   if (is_risky && found.empty() && !follows && !job.origins->digests.empty())
     objection = "it was removed here";
   if (!objection.empty() && !job.options.force_settings) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(objection, "; --force-settings copies it anyway"));
+    return WithErrorCode(absl::FailedPreconditionError(
+                             absl::StrCat(objection, "; --force-settings copies it anyway")),
+                         objection == callers_objection ? kWithheldCode : "");
   }
   Headers headers;
   if (is_policy) {
@@ -114,7 +116,7 @@ absl::Status CopyPolicyOlderThanBlock(const BucketJob& job, const setting::Row& 
 
 void NoteSettingError(const BucketJob& job, const char* name, const absl::Status& status) {
   if (status.ok() || job.cancel.cancelled()) return;
-  job.report.AddNote(job.bucket, name, std::string(status.message()));
+  job.report.AddNote(job.bucket, name, std::string(status.message()), ErrorCodeOf(status));
   // A refusal is final, but after an outage the import is simply unfinished.
   if (absl::IsUnavailable(status)) job.report.AddFailure(job.bucket, "", "", status.message());
 }

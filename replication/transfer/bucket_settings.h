@@ -25,7 +25,9 @@ absl::Status SetVersioning(BucketJob& job, Versioning state);
 absl::Status EnableObjectLock(BucketJob& job);
 
 // Copies the other settings, and notes in the report those that it cannot copy. If `objection` is
-// not empty, it is the reason to withhold settings that delete or publish objects.
+// not empty, it is the reason to withhold settings that delete or publish objects, and their
+// notes have kWithheldCode.
+inline constexpr char kWithheldCode[] = "SettingWithheld";
 void CopyRemainingSettings(const BucketJob& job, absl::string_view objection);
 
 // A bucket's setting that an import has set follows the source in later runs, until somebody changes it
