@@ -6,6 +6,7 @@
 #include "gtest/gtest.h"
 #include "importer/minio/disks/data_keys.h"
 #include "importer/minio/disks/version_reader.h"
+#include "replication/transfer/store_errors.h"
 
 namespace ballast::s3::importer::minio {
 namespace {
@@ -84,6 +85,14 @@ TEST(DataKeyTest, VaultGetsBothFormsOfTheContext) {
     EXPECT_EQ(OpenDataKey(keys, "k", "vault:v1:x", KeyContext{{"b", "b/a&c"}}).value_or(""), "k");
     EXPECT_TRUE(absl::IsUnimplemented(OpenDataKey(keys, "k", "vault:v1:x", {}).status()));
   }
+}
+
+TEST(DataKeyTest, TheErrorSaysWhichKeyIsMissingOrThatVaultFailed) {
+  MasterKeys keys("");
+  EXPECT_EQ(ErrorCodeOf(OpenDataKey(keys, "k", "sealed", {}).status()), kNeedsMasterKeyCode);
+  EXPECT_EQ(ErrorCodeOf(OpenDataKey(keys, "k", "vault:v1:x", {}).status()), kNeedsVaultCode);
+  keys.vault = [](const auto&...) { return absl::UnavailableError("sealed"); };
+  EXPECT_TRUE(IsVaultFailure(OpenDataKey(keys, "k", "vault:v1:x", {}).status()));
 }
 
 TEST(ContentTest, ReadsRangesAndNoticesAWrongSizeOrChecksum) {

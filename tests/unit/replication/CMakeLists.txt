@@ -4,7 +4,7 @@ ballast_test(replication_core_test LABEL unit
   ALONE key_comparison_test.cc
   DEPS replication_logic)
 if(BALLAST_GRPC)
-  ballast_test(resumption_test LABEL unit SOURCES resumption_test.cc DEPS replication)
+  ballast_test(resumption_test LABEL unit SOURCES resumption_test.cc version_requests_test.cc DEPS replication)
 endif()
 if(BALLAST_GRPC)
   ballast_test(recovery_test LABEL unit SOURCES recovery_test.cc DEPS replication)
