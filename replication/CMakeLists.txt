@@ -5,7 +5,7 @@ ballast_library(replication_logic
   SOURCES
     core/check_state.cc core/key_attempt.cc core/key_comparison.cc core/key_delivery.cc core/key_stores.cc
     core/reservation.cc
-    transfer/etags.cc transfer/key_plan.cc transfer/listing_page.cc transfer/retry_after.cc
+    transfer/etags.cc transfer/key_plan.cc transfer/listing_page.cc
     transfer/setting_documents.cc transfer/store_errors.cc
   DEPS s3_logic)
 
@@ -20,6 +20,6 @@ if(BALLAST_GRPC)
       recovery/described_records.cc recovery/description_writer.cc recovery/format.cc recovery/remote_files.cc
       transfer/bucket_settings.cc transfer/http_client.cc transfer/kms_probe.cc transfer/local_store.cc
       transfer/object_acls.cc transfer/remote_store.cc transfer/report.cc transfer/setting_requests.cc
-      transfer/store.cc transfer/verified_upload.cc transfer/version_requests.cc
+      transfer/retry_after.cc transfer/store.cc transfer/verified_upload.cc transfer/version_requests.cc
     DEPS replication_logic s3)
 endif()

@@ -42,6 +42,7 @@
 #include "common/env/steady_condition.h"
 #include "common/metrics/samples.h"
 #include "common/metrics/source.h"
+#include "common/rpc/retry_policy.h"
 #include "common/types/ids.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/history.h"
@@ -239,7 +240,7 @@ void Lane::Run() {
     RetryFailingKeys(shared.client, context_.group, binding_->target.id, cancel_).IgnoreError();
   }
   const SteadyTime begun = RealClock().SteadyNow();
-  for (absl::Duration poll = kPollMin; !cancel_.cancelled();) {
+  for (ballast::Backoff poll(kPollMin, kPollMax); !cancel_.cancelled();) {
     const bool progressed = Acknowledge(&cancel_);
     const SteadyTime now = RealClock().SteadyNow();
     const bool crowded = shared.load.is_crowded;
@@ -253,11 +254,10 @@ void Lane::Run() {
       break;
     }
     StartSenders();
-    poll = progressed || reservation_.key_count() > keys_before || cursors_.is_catching_up()
-               ? kPollMin
-               : std::min(poll * 2, kPollMax);
+    if (progressed || reservation_.key_count() > keys_before || cursors_.is_catching_up())
+      poll.Reset();
     const absl::MutexLock lock(&mu_);
-    progressed_.WaitFor(mu_, poll, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    progressed_.WaitFor(mu_, poll.Next(), [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
       return finished_.size() >= kBatchKeys || finished_large_ || cancel_.cancelled();
     });
   }

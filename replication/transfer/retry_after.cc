@@ -8,29 +8,17 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
+#include "catalog/objects/object_facts.h"
 
 namespace ballast::s3::importer {
-namespace {
-
-// The three forms of RFC 9110, section 5.6.7.
-std::optional<absl::Time> ParseResponseDate(absl::string_view text) {
-  for (const char* format :
-       {"%a, %d %b %Y %H:%M:%S GMT", "%A, %d-%b-%y %H:%M:%S GMT", "%a %b %e %H:%M:%S %Y"}) {
-    if (absl::Time time; !text.empty() && absl::ParseTime(format, text, &time, nullptr))
-      return time;
-  }
-  return std::nullopt;
-}
-
-}  // namespace
 
 absl::Duration ParseRetryAfter(absl::string_view value, absl::string_view date, absl::Time now) {
   if (!value.empty() && absl::c_all_of(value, absl::ascii_isdigit)) {
     int64_t seconds = 0;
     return absl::SimpleAtoi(value, &seconds) ? absl::Seconds(seconds) : absl::InfiniteDuration();
   }
-  const absl::Time sent = ParseResponseDate(date).value_or(now);
-  const std::optional<absl::Time> until = ParseResponseDate(value);
+  const absl::Time sent = ParseHttpDate(date).value_or(now);
+  const std::optional<absl::Time> until = ParseHttpDate(value);
   return until.has_value() && *until > sent ? *until - sent : absl::ZeroDuration();
 }
 
