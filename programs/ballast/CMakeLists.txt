@@ -30,14 +30,4 @@ if(BALLAST_GRPC)
   target_compile_options(ballast_command PRIVATE -O1)
 
   ballast_binary(ballast SOURCES main.cc DEPS ballast_command)
-  # Scripts start it once for each object. The servers keep the shared libraries, and so the system's updates of them.
-  if(BALLAST_HAS_LLD AND NOT BALLAST_SANITIZE)
-    set_target_properties(ballast PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/link_archives.sh)
-    target_sources(ballast PRIVATE libraries_on_demand.cc)
-    list(GET LDAP_LINK_LIBRARIES 0 ldap)  # distributions name it differently
-    execute_process(COMMAND ${CMAKE_READELF} --dynamic ${ldap} OUTPUT_VARIABLE section COMMAND_ERROR_IS_FATAL ANY)
-    string(REGEX MATCH "\\[(libldap[-_.0-9a-z]+)\\]" soname "${section}")
-    set_property(SOURCE libraries_on_demand.cc PROPERTY COMPILE_DEFINITIONS BALLAST_LDAP_SONAME="${CMAKE_MATCH_1}")
-    target_link_libraries(ballast PRIVATE ${CMAKE_DL_LIBS})
-  endif()
 endif()
