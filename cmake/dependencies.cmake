@@ -24,6 +24,7 @@ find_package(OpenSSL REQUIRED)        # TLS, hashes and signatures there
 find_package(ZLIB REQUIRED)           # large system records (catalog/records only)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)      # CRC32C and Reed-Solomon (common/base only)
 pkg_check_modules(ROCKSDB REQUIRED IMPORTED_TARGET rocksdb)   # objects on disk (common/store only)
+pkg_check_modules(UUID REQUIRED IMPORTED_TARGET uuid)         # ids of clusters and servers (common/base only)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)  # stable hashes (common/routing), checksums of S3
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)      # compressed chunks (common/types only)
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-pull)  # metrics

@@ -3,7 +3,7 @@ ballast_library(common_base
     byte_units.cc check.cc crc.cc ip_network.cc json_syntax.cc log.cc printable.cc reed_solomon.cc uuid.cc
   DEPS absl::status absl::statusor absl::strings absl::str_format absl::time absl::synchronization
        absl::flat_hash_map absl::btree absl::any_invocable absl::cleanup absl::inlined_vector)
-target_link_libraries(common_base PRIVATE nlohmann_json::nlohmann_json PkgConfig::ISAL spdlog::spdlog)
+target_link_libraries(common_base PRIVATE nlohmann_json::nlohmann_json PkgConfig::ISAL PkgConfig::UUID spdlog::spdlog)
 
 if(TARGET PkgConfig::JEMALLOC)
   include(CheckLibraryExists)
