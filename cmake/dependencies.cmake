@@ -23,6 +23,7 @@ find_package(pugixml REQUIRED)        # the documents of S3
 find_package(OpenSSL REQUIRED)        # TLS, hashes and signatures there
 find_package(ZLIB REQUIRED)           # large system records (catalog/records only)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)      # CRC32C and Reed-Solomon (common/base only)
+pkg_check_modules(MOUNT REQUIRED IMPORTED_TARGET mount)       # mountinfo and fstab (common/mirror only)
 pkg_check_modules(ROCKSDB REQUIRED IMPORTED_TARGET rocksdb)   # objects on disk (common/store only)
 pkg_check_modules(UUID REQUIRED IMPORTED_TARGET uuid)         # ids of clusters and servers (common/base only)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)  # stable hashes (common/routing), checksums of S3

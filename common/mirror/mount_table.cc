@@ -1,23 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/mirror/mount_table.h"
 
+#include <libmount/libmount.h>
+#include <sys/sysmacros.h>
+
+#include <cstdio>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "common/base/check.h"
 
 namespace ballast::mirror {
 namespace {
-
-std::vector<std::string> MountFields(absl::string_view line) {
-  std::vector<std::string> fields = absl::StrSplit(line, absl::ByAnyChar(" \t"), absl::SkipEmpty());
-  for (std::string& field : fields) {
-    absl::StrReplaceAll({{"\\040", " "}, {"\\011", "\t"}, {"\\012", "\n"}, {"\\134", "\\"}},
-                        &field);
-  }
-  return fields;
-}
 
 absl::string_view WithoutSlash(absl::string_view path) { return absl::StripSuffix(path, "/"); }
 
@@ -36,14 +31,28 @@ bool IsMountMissing(const Location& before, const Location& now) {
   return now.mount.size() < before.mount.size();
 }
 
-MountTable::MountTable(absl::string_view mountinfo) {
-  for (const absl::string_view line : absl::StrSplit(mountinfo, '\n')) {
-    const std::vector<std::string> fields = MountFields(line);
-    if (fields.size() > 4) mounts_.push_back({fields[2], fields[3], fields[4]});
+std::vector<Mount> ParseMounts(absl::string_view text) {
+  std::string buffer(text);
+  FILE* const stream = fmemopen(buffer.data(), buffer.size(), "r");
+  libmnt_table* const table = mnt_new_table();
+  libmnt_iter* const position = mnt_new_iter(MNT_ITER_FORWARD);
+  CHECK(stream != nullptr && table != nullptr && position != nullptr) << "out of memory";
+  mnt_table_parse_stream(table, stream, "mounts");
+  std::vector<Mount> mounts;
+  for (libmnt_fs* entry = nullptr; mnt_table_next_fs(table, position, &entry) == 0;) {
+    const dev_t device = mnt_fs_get_devno(entry);
+    mounts.push_back({.point = std::string(absl::NullSafeStringView(mnt_fs_get_target(entry))),
+                      .device = absl::StrCat(major(device), ":", minor(device)),
+                      .root = std::string(absl::NullSafeStringView(mnt_fs_get_root(entry))),
+                      .automatic = mnt_fs_get_option(entry, "noauto", nullptr, nullptr) != 0});
   }
+  mnt_free_iter(position);
+  mnt_unref_table(table);
+  (void)std::fclose(stream);
+  return mounts;
 }
 
-MountTable::Mount MountTable::Find(absl::string_view path) const {
+Mount MountTable::Find(absl::string_view path) const {
   Mount found;
   for (const Mount& mount : mounts_) {
     if (IsWithin(path, mount.point) && mount.point.size() >= found.point.size()) found = mount;
@@ -62,10 +71,8 @@ std::string MountTable::DeviceOf(absl::string_view path) const { return Find(pat
 std::string MountTable::FindUnmounted(absl::string_view fstab, absl::string_view path) const {
   const std::string mounted = Find(path).point;
   if (mounted.empty()) return "";
-  for (const absl::string_view line : absl::StrSplit(fstab, '\n')) {
-    const std::vector<std::string> fields = MountFields(line);
-    if (fields.size() < 2 || fields[0].starts_with('#')) continue;
-    const absl::string_view point = WithoutSlash(fields[1]);
+  for (const Mount& listed : ParseMounts(fstab)) {
+    const absl::string_view point = WithoutSlash(listed.point);
     if (IsWithin(path, point) && point.size() > mounted.size()) return std::string(point);
   }
   return "";

@@ -7,7 +7,7 @@
 #include "absl/strings/string_view.h"
 
 // Tells from the kernel's table of mounts where a directory is stored, without touching its disk.
-// Paths are absolute and have no links. Pure.
+// Paths are absolute and have no links.
 
 namespace ballast::mirror {
 
@@ -24,10 +24,19 @@ struct Location {
 // mounted in the same way has the same location.
 bool IsMountMissing(const Location& before, const Location& now);
 
+struct Mount {
+  std::string point;
+  std::string device;     // MAJOR:MINOR; only in mountinfo
+  std::string root;       // only in mountinfo
+  bool automatic = true;  // not noauto
+};
+
+// The content of /proc/self/mountinfo or of /etc/fstab. Malformed lines are skipped.
+std::vector<Mount> ParseMounts(absl::string_view text);
+
 class MountTable {
  public:
-  // The content of /proc/self/mountinfo. Malformed lines are skipped.
-  explicit MountTable(absl::string_view mountinfo);
+  explicit MountTable(absl::string_view mountinfo) : mounts_(ParseMounts(mountinfo)) {}
 
   Location Locate(absl::string_view path) const;
   std::string DeviceOf(absl::string_view path) const;  // MAJOR:MINOR; empty: unknown
@@ -35,12 +44,6 @@ class MountTable {
   std::string FindUnmounted(absl::string_view fstab, absl::string_view path) const;
 
  private:
-  struct Mount {
-    std::string device;
-    std::string root;
-    std::string point;
-  };
-
   Mount Find(absl::string_view path) const;
 
   std::vector<Mount> mounts_;

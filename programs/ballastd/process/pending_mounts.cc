@@ -8,8 +8,6 @@
 #include <sstream>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "common/mirror/mount_table.h"
 #include "programs/ballastd/process/systemd.h"
@@ -54,13 +52,8 @@ std::string ResolveMountPoint(const std::string& point, const mirror::MountTable
 std::vector<std::string> BootMountPoints(absl::string_view fstab,
                                          const std::vector<std::string>& units) {
   std::vector<std::string> points;
-  for (const absl::string_view line : absl::StrSplit(fstab, '\n')) {
-    std::vector<std::string> fields =
-        absl::StrSplit(line, absl::ByAnyChar(" \t"), absl::SkipEmpty());
-    fields.resize(4);
-    if (fields[0].starts_with('#') || absl::StrContains("," + fields[3] + ",", ",noauto,"))
-      continue;
-    points.push_back(absl::StrReplaceAll(fields[1], {{"\\040", " "}, {"\\134", "\\"}}));
+  for (const mirror::Mount& mount : mirror::ParseMounts(fstab)) {
+    if (mount.automatic) points.push_back(mount.point);
   }
   for (const std::string& unit : units) {
     for (const absl::string_view line : absl::StrSplit(unit, '\n')) {

@@ -27,7 +27,7 @@ TEST(JournalTest, ALineThatIsWrittenInPiecesHasOnePrefix) {
 TEST(BootMountPointsTest, AreTheAutomaticOnesOfFstabAndThoseOfMountUnits) {
   const std::string fstab =
       "x /a ext4 nofail\nx /manual xfs ro,noauto 0 0\nx\t/b ext4 noauto_da_alloc\n\n"
-      " #x /old ext4\nx none swap\nx\nx /c\\040d";
+      " #x /old ext4\nx none swap\nx\nx /c\\040d ext4";
   const std::string unit = "[Mount]\nWhat=/source\n#Where=/old\nWhere = /my disk\n";
   EXPECT_EQ(BootMountPoints(fstab, {unit, ""}),
             (std::vector<std::string>{"/a", "/b", "/c d", "/my disk"}));

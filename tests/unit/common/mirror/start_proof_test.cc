@@ -107,7 +107,7 @@ TEST(StartProofTest, AnUnwritableRecordStopsOnlyAHalf) {
 }
 
 TEST(StartProofTest, TheRecordMayFailTogetherWithTheDiskThatItIsOn) {
-  HostedStore hosted(2, 2, "1 0 8:0 / / rw\n2 1 8:16 / /a rw\n");
+  HostedStore hosted(2, 2, "1 0 8:0 / / rw - ext4 x rw\n2 1 8:16 / /a rw - ext4 x rw\n");
   hosted.host_works = false;
   hosted.store.fs.FailSyncs("/b/");
   EXPECT_TRUE(hosted.store.Write());
@@ -177,7 +177,8 @@ TEST(HostRecordTest, TheDocumentsExampleIsReadAndEveryChangeIsDetected) {
 
 TEST(MountTableTest, TellsAMissingMountFromAReplacedOrNewOne) {
   const auto with = [](const std::string& mount) {
-    return MountTable("1 0 8:0 / / rw\n2 1 " + mount).Locate("/my disk/s");
+    return MountTable("1 0 8:0 / / rw - ext4 x rw\n2 1 " + mount + " - ext4 x rw")
+        .Locate("/my disk/s");
   };
   const Location mounted = with("8:16 / /my\\040disk rw");
   EXPECT_TRUE(IsMountMissing(mounted, with("")));
@@ -190,7 +191,7 @@ TEST(MountTableTest, TellsAMissingMountFromAReplacedOrNewOne) {
 }
 
 TEST(MountTableTest, FindsWhatFstabExpects) {
-  const MountTable mounts("1 0 8:0 / / rw\n2 1 8:16 / /a rw\n");
+  const MountTable mounts("1 0 8:0 / / rw - ext4 x rw\n2 1 8:16 / /a rw - ext4 x rw\n");
   const std::string fstab = "x / ext4\nx /a ext4\nx\t/b/  xfs nofail\n#x /c ext4\nx none swap\nx\n";
   EXPECT_EQ(mounts.FindUnmounted(fstab, "/b/s"), "/b");
   for (const char* path : {"/a/s", "/bb", "/c"}) EXPECT_EQ(mounts.FindUnmounted(fstab, path), "");
