@@ -33,6 +33,7 @@ pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-pull)  # me
 find_package(msgpack-cxx CONFIG REQUIRED NAMES msgpack-cxx msgpack msgpackc-cxx)  # MinIO's xl.meta, headers alone
 pkg_check_modules(ZIP REQUIRED IMPORTED_TARGET libzip)        # MinIO's archive of identities
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-cpp)     # provisioning files (importer/apply only)
+find_library(SYSTEMD_LIBRARY libsystemd.so.0 REQUIRED)        # sd_notify; conda-forge has only this file
 include(${CMAKE_CURRENT_LIST_DIR}/small_libraries.cmake)      # Argon2, cjose, HighwayHash and rabbitmq-c
 
 # The allocator of master and ballastd. AddressSanitizer brings its own.

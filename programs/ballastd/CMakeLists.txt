@@ -9,6 +9,7 @@ ballast_library(ballastd_logic
     minio/hosts.cc minio/variables.cc
     process/pending_mounts.cc process/restart.cc process/systemd.cc
   DEPS catalog_logic chunkserver_store common_mirror)
+target_link_libraries(ballastd_logic PRIVATE ${SYSTEMD_LIBRARY})
 
 if(BALLAST_GRPC)
   ballast_library(ballastd_store

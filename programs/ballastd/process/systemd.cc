@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballastd/process/systemd.h"
 
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <cstddef>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -18,6 +14,9 @@
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/cli/descriptors.h"
+
+// Of libsystemd, whose package in conda-forge has no headers.
+extern "C" int sd_notify(int unset_environment, const char* state);
 
 namespace ballast::standalone {
 namespace {
@@ -93,30 +92,11 @@ std::string NotifySocketName() {
   return name == nullptr ? "" : name;
 }
 
-// Returns 0 or the errno.
-int SendNotification(const std::string& message, int flags) {
-  const std::string name = NotifySocketName();
-  if (name.empty()) return 0;
-  sockaddr_un address = {};
-  address.sun_family = AF_UNIX;
-  if (name.size() >= sizeof(address.sun_path)) return ENAMETOOLONG;
-  name.copy(address.sun_path, name.size());
-  if (name.front() == '@') address.sun_path[0] = '\0';
-  const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + name.size());
-  const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) return errno;
-  const ssize_t sent = sendto(fd, message.data(), message.size(), flags | MSG_NOSIGNAL,
-                              reinterpret_cast<const sockaddr*>(&address), length);
-  const int error = sent < 0 ? errno : 0;
-  close(fd);
-  return error;
-}
-
-// Unlike progress, a change of state is not repeated, so it waits for a busy manager.
+// Unlike progress, a change of state is not repeated, so its loss is logged.
 void SendStateChange(const std::string& message) {
-  if (const int error = SendNotification(message, 0); error != 0) {
+  if (const int result = sd_notify(0, message.c_str()); result < 0 && HasServiceManager()) {
     LogWarning("ballastd.notify_failed",
-               {{"socket", NotifySocketName()}, {"error", std::strerror(error)}});
+               {{"socket", NotifySocketName()}, {"error", std::strerror(-result)}});
   }
 }
 
@@ -132,12 +112,12 @@ std::string ExtensionField(absl::Duration time) {
 
 bool HasServiceManager() { return !NotifySocketName().empty(); }
 
-void NotifyStatus(absl::string_view status) { SendNotification(StatusField(status), MSG_DONTWAIT); }
+void NotifyStatus(absl::string_view status) { sd_notify(0, StatusField(status).c_str()); }
 
-void ExtendStartTimeout() { SendNotification(ExtensionField(kStartExtension), MSG_DONTWAIT); }
+void ExtendStartTimeout() { sd_notify(0, ExtensionField(kStartExtension).c_str()); }
 
 void NotifyProgress(absl::string_view status) {
-  SendNotification(StatusField(status) + ExtensionField(kStartExtension), MSG_DONTWAIT);
+  sd_notify(0, (StatusField(status) + ExtensionField(kStartExtension)).c_str());
 }
 
 void NotifyReady(absl::string_view status) { SendStateChange("READY=1\n" + StatusField(status)); }

@@ -25,7 +25,7 @@ absl::string_view JournalWarningPrefix();
 void ReportFailure(absl::string_view lines);
 
 // The protocol of sd_notify(3). The functions are thread-safe, keep no state that a re-execution
-// could lose, and do nothing unless NOTIFY_SOCKET is set.
+// could lose, and do nothing unless NOTIFY_SOCKET is set. They wait while the manager's queue is full.
 
 bool HasServiceManager();
 
