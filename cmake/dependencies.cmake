@@ -34,7 +34,22 @@ find_package(msgpack-cxx CONFIG REQUIRED NAMES msgpack-cxx msgpack msgpackc-cxx)
 pkg_check_modules(ZIP REQUIRED IMPORTED_TARGET libzip)        # MinIO's archive of identities
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-cpp)     # provisioning files (importer/apply only)
 find_library(SYSTEMD_LIBRARY libsystemd.so.0 REQUIRED)        # sd_notify; conda-forge has only this file
-include(${CMAKE_CURRENT_LIST_DIR}/small_libraries.cmake)      # Argon2, cjose, HighwayHash and rabbitmq-c
+
+# scripts/toolchain.sh sets the variable for conda-forge.
+option(BALLAST_BUILD_SMALL_LIBRARIES "Build Argon2, cjose, HighwayHash and rabbitmq-c" $ENV{BUILD_SMALL_LIBRARIES})
+if(BALLAST_BUILD_SMALL_LIBRARIES)
+  include(${CMAKE_CURRENT_LIST_DIR}/small_libraries.cmake)
+else()
+  pkg_check_modules(ARGON2 REQUIRED IMPORTED_TARGET GLOBAL libargon2)      # MinIO's admin messages
+  pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose)           # OpenID tokens
+  pkg_check_modules(RABBITMQ REQUIRED IMPORTED_TARGET GLOBAL librabbitmq)  # AMQP
+  find_library(HIGHWAYHASH_LIBRARY highwayhash REQUIRED)                   # MinIO's disks
+  add_library(ballast_argon2 ALIAS PkgConfig::ARGON2)
+  add_library(ballast_cjose ALIAS PkgConfig::CJOSE)
+  add_library(ballast_rabbitmq ALIAS PkgConfig::RABBITMQ)
+  add_library(ballast_highwayhash INTERFACE)
+  target_link_libraries(ballast_highwayhash INTERFACE ${HIGHWAYHASH_LIBRARY})
+endif()
 
 # The allocator of master and ballastd. AddressSanitizer brings its own.
 add_library(ballast_allocator INTERFACE)

@@ -40,6 +40,7 @@ case "$TOOLCHAIN" in
     PYTHON="$CONDA_ROOT/bin/python3"
     export PATH="$CONDA_ROOT/bin:$PATH" CMAKE_PREFIX_PATH="$CONDA_ROOT" PKG_CONFIG_LIBDIR="$CONDA_ROOT/lib/pkgconfig:$CONDA_ROOT/share/pkgconfig"
     export CXXFLAGS="-isystem $CONDA_ROOT/include" LDFLAGS="-L$CONDA_ROOT/lib -Wl,-rpath,$CONDA_ROOT/lib"
+    export BUILD_SMALL_LIBRARIES=ON
     ;;
   *) die "BALLAST_TOOLCHAIN must be debian or conda, not '$TOOLCHAIN'" ;;
 esac
