@@ -11,13 +11,14 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/strip.h"
 #include "absl/synchronization/mutex.h"
+#include "common/base/ip_network.h"
 #include "common/env/clock.h"
 #include "common/env/steady_condition.h"
 
 namespace ballast {
 
 bool HasNumericHost(absl::string_view address) {
-  absl::string_view host = address.substr(0, address.rfind(':'));
+  absl::string_view host = HostOfAddress(address);
   const bool is_v6 = absl::ConsumePrefix(&host, "[") && absl::ConsumeSuffix(&host, "]");
   in6_addr parsed = {};
   return inet_pton(is_v6 ? AF_INET6 : AF_INET, std::string(host).c_str(), &parsed) == 1;
