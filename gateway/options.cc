@@ -4,6 +4,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
+#include "common/base/ip_network.h"
 #include "common/cli/command_line.h"
 #include "common/cli/server_flags.h"
 #include "common/types/limits.h"
@@ -16,10 +17,7 @@ constexpr absl::Duration kIntervalMax = absl::Hours(1);
 constexpr uint32_t kPortMax = 65535;
 
 bool IsAddress(const std::string& address) {
-  const size_t colon = address.rfind(':');
-  uint32_t port = 0;
-  return colon != std::string::npos && colon > 0 &&
-         absl::SimpleAtoi(address.substr(colon + 1), &port) && port > 0 && port < 65536;
+  return !HostOfAddress(address).empty() && PortOfAddress(address) != 0;
 }
 
 }  // namespace

@@ -47,13 +47,13 @@ class RecordMigration {
     job_.Start(options, [this, &client]() -> JobResult {
       const absl::StatusOr<size_t> waiting = client::MigrateRecords(client, &stop_);
       if (!waiting.ok() || *waiting == 0) return waiting.status();
-      return {absl::OkStatus(), std::exchange(pause_, std::min(2 * pause_, absl::Minutes(1)))};
+      return {absl::OkStatus(), backoff_.Next()};
     });
   }
   ~RecordMigration() { stop_.Cancel(); }
 
  private:
-  absl::Duration pause_ = absl::Seconds(1);
+  Backoff backoff_{absl::Seconds(1), absl::Minutes(1)};
   client::Cancellation stop_;
   PeriodicJob job_;
 };

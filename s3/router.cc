@@ -25,6 +25,7 @@
 #include "client/master/writer_scope.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
+#include "common/base/ip_network.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -604,7 +605,7 @@ void Router::HandleDocument(const Request& request, Response& response, const Ha
   }
   AdmissionTicket ticket(admission_, [socket = request.socket] { return HasPeerClosed(socket); });
   ticket.SetSocket(request.socket);
-  ticket.Open(absl::StrCat("host ", request.peer.substr(0, request.peer.rfind(':'))));
+  ticket.Open(absl::StrCat("host ", HostOfAddress(request.peer)));
   if (!ticket.Repeat([&] { return ticket.Enter(JsonWork(request.content_length)); }).ok()) {
     response.AddHeader("Retry-After", "1");
     return response.Send(kSlowDown.http_status).IgnoreError();

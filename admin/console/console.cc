@@ -15,6 +15,7 @@
 #include "admin/console/routes.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/protocol/target.h"
+#include "common/base/ip_network.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
@@ -29,8 +30,7 @@ constexpr size_t kConnectionsMax = 1024;
 
 // An endpoint that picks its port gets a console that does so too.
 std::string DefaultAddress(absl::string_view listen) {
-  const size_t colon = listen.rfind(':');
-  return absl::StrCat(listen.substr(0, colon), listen.substr(colon) == ":0" ? ":0" : ":9001");
+  return absl::StrCat(HostOfAddress(listen), absl::EndsWith(listen, ":0") ? ":0" : ":9001");
 }
 
 }  // namespace

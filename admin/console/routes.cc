@@ -271,8 +271,7 @@ absl::Status Routes::SendSession(Exchange& exchange) const {
 
 std::string Routes::S3Url(const Request& request) const {
   if (!options_.public_url.empty()) return options_.public_url;
-  absl::string_view host = request.Get("host");
-  if (!absl::EndsWith(host, "]")) host = host.substr(0, host.rfind(':'));
+  const absl::string_view host = HostOfAddress(request.Get("host"));
   return absl::StrCat(request.over_tls ? "https://" : "http://", host, ":", options_.s3_port);
 }
 

@@ -25,6 +25,7 @@
 #include "client/client.h"
 #include "client/health/capacity.h"
 #include "client/object/versions.h"
+#include "common/base/ip_network.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -218,8 +219,8 @@ absl::Status MetricsApi::AdmitScraper(const s3::Request& request, bool outage,
   const absl::string_view authorization = request.Get("authorization");
   const auto token = MetricsToken::Parse(authorization, RealClock().WallNow());
   if (!token.has_value()) return InvalidMetricsToken();
-  const std::string scraper = s3::Sha256(
-      absl::StrCat(requester.peer.substr(0, requester.peer.rfind(':')), " ", authorization));
+  const std::string scraper =
+      s3::Sha256(absl::StrCat(HostOfAddress(requester.peer), " ", authorization));
   const SteadyTime now = RealClock().SteadyNow();
   bool known = false;
   {

@@ -17,6 +17,7 @@
 #include "client/admin/member_status.h"
 #include "client/health/cluster_nodes.h"
 #include "client/health/store_findings.h"
+#include "common/base/ip_network.h"
 #include "common/base/printable.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/cluster/server_place.h"
@@ -304,8 +305,8 @@ void AssessPorts(const ClusterStatus& status, const Machines& machines,
     findings.push_back(MakeFinding(
         Finding::CODE_PORT_UNREACHABLE, Finding::SEVERITY_DEGRADED,
         {Finding::Subject::KIND_MACHINE, name, "", address},
-        absl::StrCat("port ", address.substr(address.rfind(':') + 1), " of machine ", name, " (",
-                     address, ") cannot be reached from ", absl::StrJoin(callers, ", ")),
+        absl::StrCat("port ", PortOfAddress(address), " of machine ", name, " (", address,
+                     ") cannot be reached from ", absl::StrJoin(callers, ", ")),
         {"check the firewall and the machine's --cluster-address"}));
   }
 }

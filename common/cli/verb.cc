@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
+#include "common/base/ip_network.h"
 #include "common/cli/command_line.h"
 
 namespace ballast::cli {
@@ -187,9 +188,7 @@ bool ParseBytes(absl::string_view text, uint64_t* bytes) {
 }
 
 bool IsBareIpv6(absl::string_view address) {
-  const size_t colon = address.rfind(':');
-  return colon != absl::string_view::npos && absl::StrContains(address.substr(0, colon), ':') &&
-         !absl::StartsWith(address, "[");
+  return absl::StrContains(HostOfAddress(address), ':') && !absl::StartsWith(address, "[");
 }
 
 bool ParseTimeSpan(absl::string_view text, absl::Duration unit, absl::Duration* span) {

@@ -12,6 +12,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/stop_executor.h"
+#include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 
@@ -99,7 +100,7 @@ absl::Status ConfigGroup::Apply(ConfigHistory::Verdict verdict, const GroupConfi
 absl::Status ConfigGroup::WaitApplied() {
   client::Pacer& pacer = client::RealPacer();
   const SteadyTime end = pacer.Now() + kApplyTimeout;
-  absl::Duration pause = kPauseMin;
+  Backoff backoff(kPauseMin, kPauseMax);
   while (true) {
     const auto status = Status();
     if (status.ok() && status->config_version() >= wanted_.value()) {
@@ -108,8 +109,7 @@ absl::Status ConfigGroup::WaitApplied() {
     if (pacer.Now() >= end) {
       return absl::UnavailableError("the group has not applied the configuration in time");
     }
-    pacer.Wait(pause, nullptr);
-    pause = std::min(pause * 2, kPauseMax);
+    pacer.Wait(backoff.Next(), nullptr);
   }
 }
 

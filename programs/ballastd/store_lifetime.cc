@@ -119,9 +119,9 @@ client::Redundancy Store::AwaitRedundancy() const {
                     finding.code() == v1::Finding::CODE_VOTER_BEHIND;
            });
   };
-  for (absl::Duration pause = kLookAgainAfter; is_unsettled();
-       pause = std::min(2 * pause, absl::Milliseconds(200))) {
-    pacer.Wait(pause, nullptr);
+  Backoff backoff(kLookAgainAfter, absl::Milliseconds(200));
+  while (is_unsettled()) {
+    pacer.Wait(backoff.Next(), nullptr);
     redundancy = client::GetRedundancy(*client_);
   }
   return redundancy;

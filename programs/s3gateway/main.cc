@@ -12,6 +12,7 @@
 #include "catalog/keys/key_files.h"
 #include "catalog/records/job_reports.h"
 #include "client/public/client.h"
+#include "common/base/ip_network.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -120,9 +121,8 @@ absl::StatusOr<int> Run(EndpointFlags& flags, const console::ConsoleFlags& conso
   ASSIGN_OR_RETURN(const std::unique_ptr<Endpoint> endpoint, Endpoint::Start(options, *client));
   if (credentials.empty() && trust != nullptr)
     start_trust("s3gateway " + flags.Url(endpoint->port()));
-  const JobReporter job_reporter(
-      *client,
-      absl::StrCat(flags.listen.substr(0, flags.listen.rfind(':')), ":", endpoint->port()));
+  const JobReporter job_reporter(*client,
+                                 absl::StrCat(HostOfAddress(flags.listen), ":", endpoint->port()));
   gateway_rpc::Services services;
   services.Start(*client, cluster, *endpoint, console_flags.ServesAdminApi(flags),
                  options.admission.deadline);

@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/base/ip_network.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 
@@ -46,16 +47,13 @@ absl::StatusOr<std::string> ResolveListenHost(absl::string_view flag, const std:
 
 absl::Status ParseListenAddress(absl::string_view flag, const std::string& text,
                                 ServerOptions& http) {
-  const size_t colon = text.rfind(':');
-  http.address = text.substr(0, colon);
-  if (absl::StartsWith(http.address, "[")) {  // of an IPv6 address
-    http.address = http.address.substr(1, http.address.size() - 2);
-  }
-  if (colon == std::string::npos || !absl::SimpleAtoi(text.substr(colon + 1), &http.port) ||
-      http.port < 0 || http.port > 65535) {
+  const std::optional<HostPort> parsed = HostPort::Parse(text);
+  if (!parsed.has_value()) {
     return InvalidArgument(absl::StrCat(flag, ": '", text, "' is not HOST:PORT"));
   }
-  ASSIGN_OR_RETURN(http.address, ResolveListenHost(flag, http.address));
+  http.port = parsed->port;
+  ASSIGN_OR_RETURN(http.address,
+                   ResolveListenHost(flag, std::string(WithoutBrackets(parsed->host))));
   return absl::OkStatus();
 }
 
@@ -187,7 +185,7 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
 }
 
 std::string EndpointFlags::Url(int port) const {
-  std::string host = domains.empty() ? listen.substr(0, listen.rfind(':')) : domains.front();
+  std::string host = domains.empty() ? std::string(HostOfAddress(listen)) : domains.front();
   if (host.empty() || host == "0.0.0.0" || host == "[::]") {
     host = "127.0.0.1";
   }

@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/protocol/curl_handles.h"
+#include "catalog/protocol/url.h"
 #include "common/cli/text_file.h"
 #include "common/env/clock.h"
 #include "common/env/files/system_authorities.h"
@@ -78,23 +79,12 @@ class EventPost {
 }  // namespace
 
 absl::StatusOr<std::string> WebhookOrigin(const std::string& url) {
-  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed(curl_url(), &curl_url_cleanup);
-  const auto part = [&parsed](CURLUPart which) {
-    char* text = nullptr;
-    curl_url_get(parsed.get(), which, &text, CURLU_DEFAULT_PORT);
-    std::string copy = text == nullptr ? "" : text;
-    curl_free(text);
-    return copy;
-  };
-  if (url.size() > kWebhookUrlBytesMax ||
-      !std::all_of(url.begin(), url.end(), absl::ascii_isgraph) || absl::StrContains(url, ":///") ||
-      !(absl::StartsWith(url, "http://") || absl::StartsWith(url, "https://")) ||
-      curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK) {
+  const std::optional<Url> parsed = Url::Parse(url);
+  if (!parsed.has_value() || url.size() > kWebhookUrlBytesMax || absl::StrContains(url, ":///")) {
     return absl::InvalidArgumentError(
         "the URL must be http://HOST[:PORT][/PATH] or https://..., in ASCII and without spaces");
   }
-  return absl::StrCat(part(CURLUPART_SCHEME), "://", part(CURLUPART_HOST), ":",
-                      part(CURLUPART_PORT));
+  return parsed->Origin();
 }
 
 struct WebhookSender::Connections : CurlConnections {};

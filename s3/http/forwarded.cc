@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "common/base/ip_network.h"
 
 namespace ballast::s3 {
 namespace {
@@ -29,9 +30,8 @@ std::string PeerOfHop(absl::string_view hop) {
   if (absl::StrContains(hop, '/')) return "";
   if (IpNetwork::Parse(hop).has_value())
     return absl::StrContains(hop, ':') ? absl::StrCat("[", hop, "]:0") : absl::StrCat(hop, ":0");
-  uint32_t port = 0;
-  const bool valid = absl::SimpleAtoi(hop.substr(hop.rfind(':') + 1), &port) &&
-                     IpNetwork::Parse(AddressOfPeer(hop)).has_value();
+  const bool valid =
+      HostPort::Parse(hop).has_value() && IpNetwork::Parse(AddressOfPeer(hop)).has_value();
   return valid ? std::string(hop) : "";
 }
 

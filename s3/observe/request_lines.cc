@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "catalog/protocol/response.h"
+#include "common/base/ip_network.h"
 #include "common/base/printable.h"
 
 namespace ballast::s3 {
@@ -127,9 +128,7 @@ std::string MinioOperationName(absl::string_view operation) {
   return std::string(operation);
 }
 
-std::string HostOfPeer(absl::string_view peer) {
-  return std::string(peer.substr(0, peer.rfind(':')));
-}
+std::string HostOfPeer(absl::string_view peer) { return std::string(HostOfAddress(peer)); }
 
 std::vector<std::string> MinioAuditEntries(const RequestRecord& record,
                                            const std::string& deployment_id) {

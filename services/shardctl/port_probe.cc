@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/base/ip_network.h"
 #include "common/env/clock.h"
 #include "common/env/sockets/tcp_socket.h"
 #include "common/rpc/peers/address_lookups.h"
@@ -47,11 +48,8 @@ std::vector<std::vector<OwnedDescriptor>> BeginConnections(
   };
   std::map<std::string, Host> pending;
   for (size_t i = 0; i < addresses.size(); ++i) {
-    const size_t colon = addresses[i].rfind(':');
-    uint32_t port = 0;
-    if (colon != std::string::npos && absl::SimpleAtoi(addresses[i].substr(colon + 1), &port) &&
-        port <= UINT16_MAX) {
-      pending[addresses[i].substr(0, colon)].ports[i] = static_cast<uint16_t>(port);
+    if (const std::optional<HostPort> parsed = HostPort::Parse(addresses[i])) {
+      pending[std::string(parsed->host)].ports[i] = parsed->port;
     }
   }
   for (auto& [name, host] : pending) host.lookup = BeginHostLookup(lookups, name);
@@ -113,7 +111,7 @@ absl::Status ProbeJoiningMachine(AddressLookups& lookups, const std::string& add
   std::vector<std::string> addresses(ports);
   for (uint32_t i = 0; i < ports; ++i) addresses[i] = WithPortOffset(address, i);
   // A slow name server must not refuse the join: the probe falls back on this result.
-  const auto lookup = BeginHostLookup(lookups, address.substr(0, address.rfind(':')));
+  const auto lookup = BeginHostLookup(lookups, std::string(HostOfAddress(address)));
   lookups.Await(*lookup, kJoinLookupTimeout).IgnoreError();
   const std::vector<std::string> closed = FindUnreachable(lookups, addresses, timeout);
   if (closed.empty()) return absl::OkStatus();

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "catalog/protocol/url.h"
 #include "common/base/status_macros.h"
 
 namespace ballast::s3::vault {
@@ -25,9 +26,7 @@ bool IsSegment(absl::string_view text) {
 }
 
 bool IsServerUrl(absl::string_view url) {
-  return (absl::ConsumePrefix(&url, "https://") || absl::ConsumePrefix(&url, "http://")) &&
-         !url.empty() && url.front() != '/' && absl::c_all_of(url, absl::ascii_isgraph) &&
-         url.find_first_of("@?#\\") == absl::string_view::npos;
+  return Url::Parse(url).has_value() && url.find_first_of("@?#\\") == absl::string_view::npos;
 }
 
 struct EntryReader {

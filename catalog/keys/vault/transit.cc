@@ -22,6 +22,7 @@
 #include "absl/synchronization/mutex.h"
 #include "catalog/keys/vault/settings.h"
 #include "catalog/protocol/curl_handles.h"
+#include "catalog/protocol/url.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
@@ -77,8 +78,8 @@ size_t AppendResponse(char* data, size_t /*one*/, size_t size, void* context) {
 
 // Without TLS, a proxy would see the keys.
 bool MayUseProxy(absl::string_view url) {
-  return absl::ConsumePrefix(&url, "https://") && !absl::StartsWith(url, "127.") &&
-         !absl::StartsWith(url, "[::1]") && url.substr(0, url.find_first_of(":/")) != "localhost";
+  const std::optional<Url> parsed = Url::Parse(url);
+  return parsed.has_value() && parsed->tls && !parsed->IsLoopback();
 }
 
 std::string CertificatesAt(const std::string& path) {

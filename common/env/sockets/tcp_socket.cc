@@ -17,6 +17,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "common/base/ip_network.h"
 #include "common/env/clock.h"
 
 namespace ballast {
@@ -135,14 +136,10 @@ std::optional<TcpEndpoint> LocalEndpointOf(int socket) { return EndpointOf(socke
 std::optional<TcpEndpoint> PeerEndpointOf(int socket) { return EndpointOf(socket, getpeername); }
 
 std::vector<TcpEndpoint> ResolveTcpAddress(absl::string_view address) {
-  const size_t colon = address.rfind(':');
-  uint32_t port = 0;
-  if (colon == absl::string_view::npos || !absl::SimpleAtoi(address.substr(colon + 1), &port) ||
-      port > UINT16_MAX) {
-    return {};
-  }
-  std::vector<TcpEndpoint> endpoints = Resolve(address.substr(0, colon));
-  for (TcpEndpoint& endpoint : endpoints) endpoint.port = static_cast<uint16_t>(port);
+  const std::optional<HostPort> parsed = HostPort::Parse(address);
+  if (!parsed.has_value()) return {};
+  std::vector<TcpEndpoint> endpoints = Resolve(parsed->host);
+  for (TcpEndpoint& endpoint : endpoints) endpoint.port = parsed->port;
   return endpoints;
 }
 

@@ -15,6 +15,7 @@
 #include "common/env/clock.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/peers/patience.h"
+#include "common/rpc/retry_policy.h"
 #include "common/rpc/server/grpc_server.h"
 #include "common/rpc/status_bridge.h"
 #include "common/rpc/trust/process_security.h"
@@ -44,7 +45,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
         address_(address),
         executor_(executor),
         channel_(address, ControlSilenceMax()),
-        pause_(options.backoff_min) {}
+        backoff_(options.backoff_min, options.backoff_max) {}
 
   const std::string& address() const { return address_; }
 
@@ -153,7 +154,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
       absl::MutexLock lock(&link_->mu_);
       writing_ = false;
       if (ok && !link_->closed_) {
-        link_->pause_ = link_->options_.backoff_min;
+        link_->backoff_.Reset();
         WriteNext();
       } else {
         Break();
@@ -226,8 +227,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
         return;
       }
       pausing_ = true;
-      pause = pause_;
-      pause_ = std::min(2 * pause_, options_.backoff_max);
+      pause = backoff_.Next();
     }
     LogDebug("raft.stream_ended", {{"to", to_.value()}, {"error", status.error_message()}});
     executor_.RunAfter(pause, [weak = weak_from_this()] {
@@ -252,7 +252,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
   bool replacing_ ABSL_GUARDED_BY(mu_) = false;  // stream_ was cancelled for a newer connection
   std::string own_address_ ABSL_GUARDED_BY(mu_);
   uint64_t own_address_version_ ABSL_GUARDED_BY(mu_) = 0;
-  absl::Duration pause_ ABSL_GUARDED_BY(mu_);
+  Backoff backoff_ ABSL_GUARDED_BY(mu_);
   std::deque<std::string> queue_ ABSL_GUARDED_BY(mu_);
   uint64_t queue_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   std::shared_ptr<Stream> stream_ ABSL_GUARDED_BY(mu_);

@@ -10,6 +10,7 @@
 #include "common/env/sockets/tcp_socket.h"
 #include "common/rpc/bulk/bulk_frame.h"
 #include "common/rpc/peers/patience.h"
+#include "common/rpc/retry_policy.h"
 #include "common/rpc/rpc_limits.h"
 #include "common/rpc/trust/process_security.h"
 #include "common/security/tls_stream.h"
@@ -113,10 +114,10 @@ bool BulkDialer::Lease::Use(std::unique_ptr<Connection> connection) {
 absl::Status BulkDialer::Lease::Connect() {
   const SteadyTime end = std::min(deadline_, RealClock().SteadyNow() + stall_timeout_);
   absl::Status status = ReuseOrDial(/*wants_new=*/connection_ != nullptr);
-  for (absl::Duration pause = kBusyPauseMin;
-       absl::IsResourceExhausted(status) && RealClock().SteadyNow() + pause < end;
-       pause = std::min(2 * pause, kBusyPauseMax)) {
-    if (interrupts_.WaitFor(pause)) break;
+  Backoff backoff(kBusyPauseMin, kBusyPauseMax);
+  while (absl::IsResourceExhausted(status)) {
+    const absl::Duration pause = backoff.Next();
+    if (RealClock().SteadyNow() + pause >= end || interrupts_.WaitFor(pause)) break;
     status = ReuseOrDial(/*wants_new=*/false);
   }
   return status;

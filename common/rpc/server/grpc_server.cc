@@ -8,6 +8,7 @@
 #include <mutex>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/ip_network.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/env/memory_budget.h"
@@ -111,8 +112,7 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
   if (server->server_ == nullptr) {
     return MakeError(v1::REASON_NOT_READY, absl::StrCat("cannot start serving on ", address));
   }
-  server->address_ =
-      absl::StrCat(absl::string_view(address).substr(0, address.rfind(':')), ":", server->port_);
+  server->address_ = absl::StrCat(HostOfAddress(address), ":", server->port_);
   server->token_ = MakeUuid();
   if (auto* health = server->server_->GetHealthCheckService()) {
     health->SetServingStatus(server->token_, true);

@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/synchronization/mutex.h"
+#include "common/base/ip_network.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -71,10 +72,7 @@ struct IpAddress {
 // Empty: the name leads nowhere. What may be a passing trouble of the name service is tried again
 // for up to `patience`.
 std::vector<IpAddress> Resolve(absl::string_view address, absl::Duration patience) {
-  absl::string_view host = address.substr(0, address.rfind(':'));
-  if (absl::ConsumePrefix(&host, "[")) {
-    absl::ConsumeSuffix(&host, "]");
-  }
+  const absl::string_view host = WithoutBrackets(HostOfAddress(address));
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
@@ -153,7 +151,7 @@ bool IsOwnHost(const std::string& address) {
 }
 
 bool CanListenOn(const std::string& address) {
-  const auto port = static_cast<uint16_t>(std::atoi(address.c_str() + address.rfind(':') + 1));
+  const uint16_t port = PortOfAddress(address);
   for (IpAddress& ip : Resolve(address, absl::ZeroDuration())) {
     reinterpret_cast<sockaddr_in*>(&ip.bytes)->sin_port = htons(port);  // same place in IPv6
     const int probe = ::socket(ip.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -223,7 +221,7 @@ absl::Status CheckOwnAddress(const GrpcServer& server, const OwnAddress& own) {
     return refuse(absl::StrCat("it is a loopback address, and the shard controller at ", controller,
                                " is on another machine"));
   }
-  const int port = std::atoi(own.address.c_str() + own.address.rfind(':') + 1);
+  const int port = PortOfAddress(own.address);
   const absl::Status answer = AskForToken(server, ips, port);
   if (answer.ok()) {
     return answer;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballast/connection/admin_clients.h"
 
-#include <arpa/inet.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
 #include <grpcpp/support/sync_stream.h>
@@ -29,6 +28,7 @@
 #include "admin/contract.h"
 #include "admin/message_json.h"
 #include "admin/methods/call.h"
+#include "catalog/protocol/url.h"
 #include "client/admin/local_channel.h"
 #include "client/credentials.h"
 #include "client/public/cancellation.h"
@@ -397,11 +397,8 @@ std::optional<ProfileSettings> ParseProfile(absl::string_view text, const std::s
 }
 
 bool IsLoopbackUrl(absl::string_view url) {
-  url = absl::StripSuffix(url.substr(url.find("://") + 3), "/");
-  if (!absl::EndsWith(url, "]")) url = HostOfAddress(url);
-  in_addr address = {};
-  const bool is_ipv4 = ::inet_pton(AF_INET, std::string(url).c_str(), &address) == 1;
-  return is_ipv4 ? absl::StartsWith(url, "127.") : url == "localhost" || url == "[::1]";
+  const std::optional<s3::Url> parsed = s3::Url::Parse(url);
+  return parsed.has_value() && parsed->IsLoopback();
 }
 
 absl::StatusOr<s3::importer::StoreOptions> FindEndpoint(const CliOptions& options,

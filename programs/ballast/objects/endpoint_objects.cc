@@ -34,6 +34,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/objects/buckets.h"
@@ -115,10 +116,8 @@ constexpr absl::Duration kDefaultRetryTime = absl::Seconds(8);
 uint32_t RetriesOf(const CliOptions& options) {
   absl::Duration left = options.timeout_given ? options.timeout : kDefaultRetryTime;
   uint32_t retries = 0;
-  for (absl::Duration pause = absl::Milliseconds(250); pause <= left && retries < 1000; ++retries) {
-    left -= pause;
-    pause = std::min(pause * 2, absl::Seconds(16));
-  }
+  Backoff backoff(absl::Milliseconds(250), absl::Seconds(16));
+  while (retries < 1000 && (left -= backoff.Next()) >= absl::ZeroDuration()) ++retries;
   return retries;
 }
 

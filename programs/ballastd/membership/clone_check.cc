@@ -27,6 +27,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/health/cluster_nodes.h"
+#include "common/base/ip_network.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
@@ -247,7 +248,7 @@ bool AddressProof::Poll() {
 bool AddressProof::Listen() {
   if (listener_ >= 0) return true;
   sockaddr_in6 any{};  // with AF_INET, these bytes are the wildcard address of IPv4
-  any.sin6_port = htons(static_cast<uint16_t>(std::atoi(&address_[address_.rfind(':') + 1])));
+  any.sin6_port = htons(PortOfAddress(address_));
   for (const int family : {AF_INET6, AF_INET}) {
     any.sin6_family = static_cast<sa_family_t>(family);
     listener_ = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

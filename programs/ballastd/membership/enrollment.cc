@@ -19,6 +19,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/base/ip_network.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"
@@ -259,7 +260,7 @@ absl::Status CheckNotFormerMember(const std::vector<std::string>& disks,
   if ((!address.empty() && IsLoopbackAddress(address)) || !DefaultHost().ok()) {
     return absl::OkStatus();
   }
-  const int port = address.empty() ? 7400 : std::atoi(address.c_str() + address.rfind(':') + 1);
+  const int port = address.empty() ? 7400 : PortOfAddress(address);
   const std::string caller = AwaitMemberCall(static_cast<uint16_t>(port));
   if (caller.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(

@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/ip_network.h"
 #include "common/env/optional_thread.h"
 #include "common/raft/storage/member_folder.h"
 #include "common/raft/stored_members.h"
@@ -48,9 +49,9 @@ std::map<std::string, std::string> FindLeaders(const std::string& cluster_id,
 
 // The name of a lost machine may now lead to this one.
 bool IsAliasOfOwnAddress(const KnownNodes& known, const std::string& address) {
-  const std::string port = address.substr(address.rfind(':'));
+  const uint16_t port = PortOfAddress(address);
   return absl::c_any_of(known.own_addresses,
-                        [&](const std::string& own) { return own.ends_with(port); }) &&
+                        [&](const std::string& own) { return PortOfAddress(own) == port; }) &&
          IsOwnHost(address);
 }
 

@@ -13,6 +13,7 @@
 #include "client/health/protection.h"
 #include "client/object/uploads.h"
 #include "common/base/byte_units.h"
+#include "common/base/ip_network.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -78,9 +79,8 @@ s3::importer::PlannedStore PlanStore(const Options& options) {
   planned.machines = options.conversion.hosts.size();
   const std::string& certificate = options.s3.tls_certificate;
   const std::string& listen = options.s3.listen;
-  planned.url =
-      absl::StrCat(certificate.empty() ? "http://" : "https://",
-                   HostOfAddress(options.store.address), ":", listen.substr(listen.rfind(':') + 1));
+  planned.url = absl::StrCat(certificate.empty() ? "http://" : "https://",
+                             HostOfAddress(options.store.address), ":", PortOfAddress(listen));
   if (!certificate.empty()) planned.certificates = CertificatesOfMinio(certificate);
   return planned;
 }

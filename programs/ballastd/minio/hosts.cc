@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "common/base/ip_network.h"
 #include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
 #include "common/types/cluster/nodes.h"
@@ -21,17 +22,9 @@ namespace {
 
 constexpr int kFirstClusterPort = 7400;
 constexpr int kPortsPerServer = 100;  // where several share a host
-constexpr int kHighestPort = 65535;
 
 using MinioServer = std::pair<std::string, int>;  // host and S3 port
 using DisksByServer = std::map<MinioServer, std::vector<std::string>>;
-
-// 0 if it has no valid one.
-int PortOrZero(const std::string& address) {
-  int port = 0;
-  const bool parsed = absl::SimpleAtoi(address.substr(address.rfind(':') + 1), &port);
-  return parsed && port > 0 && port <= kHighestPort ? port : 0;
-}
 
 absl::StatusOr<DisksByServer> GroupByServer(std::vector<std::string> urls, int default_port) {
   for (std::string& url : urls) {
@@ -51,7 +44,7 @@ absl::StatusOr<DisksByServer> GroupByServer(std::vector<std::string> urls, int d
         absl::StrSplit(disk.substr(address.size()), '/', absl::SkipEmpty());
     MinioServer server(address, default_port);
     if (absl::StrContains(address, ':') && !address.ends_with(']'))
-      server = MinioServer(std::string(HostOfAddress(address)), PortOrZero(address));
+      server = MinioServer(std::string(HostOfAddress(address)), PortOfAddress(address));
     if (server.first.empty() || server.second == 0 || names.empty())
       return absl::InvalidArgumentError(absl::StrCat("'", disk, "' is not HOST[:PORT]/PATH"));
     servers[server].push_back("/" + absl::StrJoin(names, "/"));
@@ -62,7 +55,7 @@ absl::StatusOr<DisksByServer> GroupByServer(std::vector<std::string> urls, int d
 absl::StatusOr<MinioServer> FindOwnServer(const DisksByServer& servers, const std::string& listen,
                                           const std::string& cluster_address,
                                           absl::FunctionRef<bool(const std::string&)> is_own) {
-  const int port = PortOrZero(listen);
+  const int port = PortOfAddress(listen);
   for (const std::string& address : {cluster_address, listen}) {
     MinioServer named(absl::AsciiStrToLower(HostOfAddress(address)), port);
     if (servers.contains(named)) return named;
@@ -88,14 +81,14 @@ absl::StatusOr<MinioHosts> PlanMinioHosts(const std::vector<std::string>& urls,
                                           const std::string& listen,
                                           const std::string& cluster_address,
                                           absl::FunctionRef<bool(const std::string&)> is_own) {
-  ASSIGN_OR_RETURN(const DisksByServer servers, GroupByServer(urls, PortOrZero(listen)));
+  ASSIGN_OR_RETURN(const DisksByServer servers, GroupByServer(urls, PortOfAddress(listen)));
   ASSIGN_OR_RETURN(const MinioServer own, FindOwnServer(servers, listen, cluster_address, is_own));
   const auto offset = [&servers](const MinioServer& server) {
     const auto first_of_host = servers.lower_bound(MinioServer(server.first, 0));
     return kPortsPerServer * static_cast<int>(std::distance(first_of_host, servers.find(server)));
   };
   const int first_port =
-      cluster_address.empty() ? kFirstClusterPort : PortOrZero(cluster_address) - offset(own);
+      cluster_address.empty() ? kFirstClusterPort : PortOfAddress(cluster_address) - offset(own);
   MinioHosts hosts;
   for (const auto& [server, disks] : servers) {
     if (server == own) hosts.own = hosts.peers.size();

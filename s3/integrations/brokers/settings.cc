@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "catalog/protocol/uri_coding.h"
+#include "common/base/ip_network.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 
@@ -71,16 +72,12 @@ bool IsPlainName(absl::string_view text) {
 
 // "HOST:PORT", or empty if `text` is not "HOST[:PORT]".
 std::string WithPort(absl::string_view text, int port) {
-  absl::string_view host = text;
-  if (const size_t colon = text.rfind(':'); colon != text.npos && !absl::EndsWith(text, "]")) {
-    host = text.substr(0, colon);
-    if (!absl::SimpleAtoi(text.substr(colon + 1), &port) || port < 1 || port > 65535) return "";
-  }
-  absl::string_view inner = host;
-  const bool is_ipv6 = absl::ConsumePrefix(&inner, "[") && absl::ConsumeSuffix(&inner, "]") &&
-                       !inner.empty() &&
+  const std::optional<HostPort> parsed = HostPort::Parse(text, port);
+  if (!parsed.has_value() || parsed->port == 0) return "";
+  const absl::string_view inner = WithoutBrackets(parsed->host);
+  const bool is_ipv6 = inner != parsed->host && !inner.empty() &&
                        inner.find_first_not_of("0123456789abcdefABCDEF:.") == inner.npos;
-  return is_ipv6 || IsPlainName(host) ? absl::StrCat(host, ":", port) : "";
+  return is_ipv6 || IsPlainName(parsed->host) ? absl::StrCat(parsed->host, ":", parsed->port) : "";
 }
 
 Tls ReadTls(EntryReader& entry, const std::string& authorities) {

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "common/base/ip_network.h"
 #include "common/base/status_macros.h"
 #include "s3/integrations/ldap/person.h"
 
@@ -20,19 +21,15 @@ constexpr int kLdapPort = 389;
 constexpr int kLdapsPort = 636;
 
 std::optional<Server> ParseServer(absl::string_view text, int port) {
-  if (const size_t colon = text.rfind(':');
-      colon != absl::string_view::npos && text.back() != ']') {
-    if (!absl::SimpleAtoi(text.substr(colon + 1), &port) || port < 1 || port > 65535)
-      return std::nullopt;
-    text = text.substr(0, colon);
-  }
-  const bool ipv6 = absl::StartsWith(text, "[") && absl::EndsWith(text, "]");
-  if (ipv6) text = text.substr(1, text.size() - 2);
+  const std::optional<HostPort> parsed = HostPort::Parse(text, port);
+  if (!parsed.has_value() || parsed->port == 0) return std::nullopt;
+  text = WithoutBrackets(parsed->host);
+  const bool ipv6 = text != parsed->host;
   const auto is_of_host = [ipv6](char c) {
     return absl::ascii_isalnum(c) || absl::StrContains(ipv6 ? ":." : "-_.", c);
   };
   if (text.empty() || text[0] == '.' || !absl::c_all_of(text, is_of_host)) return std::nullopt;
-  return Server{std::string(text), port};
+  return Server{std::string(text), parsed->port};
 }
 
 struct SettingsReader {
