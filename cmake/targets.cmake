@@ -65,7 +65,7 @@ set(BALLAST_UNIT_SOURCES_MAX 32)
 
 # ballast_sources(TARGET [SOURCES ...] [ALONE ...])
 # ALONE are sources that are never compiled together with others: their unnamed namespace has a name
-# that another source of the target has too (tests/tidy says which), or a type that a class in a
+# that another source of the unit has too, or a type that a class in a
 # header is made of. The units are our own, not CMake's UNITY_BUILD: those name the clone's folder,
 # so that no other clone could have them from the compiler cache.
 function(ballast_sources target)

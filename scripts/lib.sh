@@ -21,7 +21,7 @@ export PYTHONPATH="$BALLAST_TOP/tests/harness" PYTHONDONTWRITEBYTECODE=1
 
 # Names of the programs that users run, as the CMake lists declare them; benchmarks are not among them.
 programs() {
-  sed -n 's/^ *ballast_binary(\([a-z0-9]*\)[ )].*/\1/p' {tools/*,gateway,gateway/*,node,services/*}/CMakeLists.txt
+  sed -n 's/^ *ballast_binary(\([a-z0-9]*\)[ )].*/\1/p' {gateway,programs,programs/ballast*,services/*}/CMakeLists.txt
 }
 
 # install_node_modules [all]: the npm packages that build the console; with "all", also those that check it.

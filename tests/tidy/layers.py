@@ -4,8 +4,8 @@
 import re
 
 SERVICES = ("shardctl", "master", "chunkserver")
-MESSAGES = r"protos/\w+\.pb\.h"
-STUBS = r"protos/\w+\.grpc\.pb\.h"
+MESSAGES = r"protos/[\w/]+\.pb\.h"
+STUBS = r"protos/[\w/]+\.grpc\.pb\.h"
 BASE = r"common/base/"
 TYPES = r"common/types/"
 ROUTING = r"common/routing/"
@@ -23,15 +23,15 @@ ANY = r""
 MASTER_ROOMS = ("metadata", "fleet", "maintenance", "migrations")
 # An old log replays into these, so they are below `metadata/`.
 OLD_EVENT_QUEUES = r"services/master/migrations/event_queues"
-# Directories of gateway/s3, lowest first.
-S3_LAYERS = ("http", "policy", "crypto", "model", "vault", "auth", "body", "oidc", "ldap", "brokers", "admission", "api")
-S3_CORE = r"gateway/s3/"
+# The directories above the client, lowest first.
+UPPER = ("catalog", "s3", "replication", "admin", "importer", "programs")
+# Directories of s3/, lowest first. The rest of s3/ comes after them.
+S3_LAYERS = ("http", "auth", "body", "integrations", "admission", "api")
 # The gateway's messages but for what waits and reads; what its clusters only remember or translate.
-GATEWAY_PURE = (r"gateway/json/(protocol/(?!dispatcher|message_queue|standard_streams)|"
-                r"embedded/(adopted_chunks|config_history|reported_usage|shard_owners)|"
-                r"remote/(cluster_views|replica_lists|server_id))")
+GATEWAY_PURE = (r"gateway/(protocol/(?!dispatcher|message_reader|standard_streams)|"
+                r"embedded/(adopted_chunks|config_history|reported_usage)|remote/cluster_views)")
 # What only decides.
-PURE = (r"(services/\w+|gateway/replication|gateway/s3/admission)/core/|"
+PURE = (r"(services/\w+|replication|s3/admission)/core/|"
         rf"services/master/({'|'.join(MASTER_ROOMS)})/|{GATEWAY_PURE}")
 
 # What a core must not touch: threads, clocks, files, chance, the log, the network.
@@ -43,29 +43,29 @@ IMPURE = re.compile(
 
 # External headers that stay behind one face.
 ONLY_IN = [
-    (r"^raft(/|\.h$)", r"common/raft/craft_shim|tests/.*craft"),
+    (r"^raft(/|\.h$)", r"common/raft/log/craft_shim|tests/.*craft"),
     (r"^spdlog/", r"common/base/log\.cc"),
-    (r"^isa-l", r"common/base/(crc32c?|reed_solomon)\.cc|tools/import/"),
+    (r"^isa-l", r"common/base/(crc|reed_solomon)\.cc|importer/minio/"),
     (r"^(boost|openssl)/",
-     r"gateway/s3/(http|crypto|auth|body|oidc|ldap)/|gateway/admin/minio/|tools/import/|common/security/|bench/|tests/"),
-    (r"^(argon2|zip)\.h$", r"gateway/admin/minio/|tests/"),
-    (r"^yaml-cpp/", r"tools/apply/"),
-    (r"^(lber|ldap|openldap)\.h$", r"gateway/s3/ldap/connection\.cc|tools/ballast/libraries_on_demand"),
-    (r"^cjose/", r"gateway/s3/oidc/|tests/"),
-    (r"^(librdkafka/|rabbitmq-c/|amqp\.h$)", r"gateway/s3/brokers/|tools/ballast/libraries_on_demand"),
-    (r"^(highwayhash/|msgpack)", r"tools/import/|tests/"),
-    (r"^curl/", r"gateway/s3/(http/curl_handles|brokers/|notify/|oidc/)|gateway/transfer/"),
+     r"s3/(http|auth|body|integrations)/|catalog/(keys|protocol)/|admin/minio/|importer/minio/|common/security/|"
+     r"bench/|tests/"),
+    (r"^(argon2|zip)\.h$", r"admin/minio/|tests/"),
+    (r"^yaml-cpp/", r"importer/apply/"),
+    (r"^(lber|ldap|openldap)\.h$", r"s3/integrations/ldap/connection\.cc|programs/ballast/libraries_on_demand"),
+    (r"^cjose/", r"s3/integrations/oidc/|tests/"),
+    (r"^(librdkafka/|rabbitmq-c/|amqp\.h$)", r"s3/integrations/brokers/|programs/ballast/libraries_on_demand"),
+    (r"^(highwayhash/|msgpack)", r"importer/minio/|tests/"),
+    (r"^curl/", r"catalog/protocol/|s3/(events|integrations)/|replication/transfer/"),
     (r"^rocksdb/", r"common/store/rocks_"),
-    (r"^pugixml", r"gateway/(s3|transfer|replication|admin/standby)/|tools/"),
-    (r"^zstd\.h$", r"common/types/compressed_chunk\.cc"),
-    (r"^xxhash\.h$", r"common/(routing|store)/|gateway/s3/body/checksum\.cc|tools/import/|tests/"),
-    (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
-     rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|tools/|node/|bench/|tests/|cmake/)"),
+    (r"^pugixml", rf"({'|'.join(UPPER)})/"),
+    (r"^zstd\.h$", r"common/types/chunks/compressed_chunk\.cc"),
+    (r"^xxhash\.h$", r"common/(routing|store)/|s3/body/checksum\.cc|importer/minio/|tests/"),
+    (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$", rf"(?!{PURE})(?!common/(?!rpc/|raft/))"),
 ]
 
 RULES = [
     (r"common/base/", [BASE]),
-    (r"common/types/compressed_chunk\.cc", [BASE, TYPES, MESSAGES, r"common/env/memory_budget\.h"]),
+    (r"common/types/chunks/compressed_chunk\.cc", [BASE, TYPES, MESSAGES, r"common/env/memory_budget\.h"]),
     (r"common/types/", [BASE, TYPES, MESSAGES]),
     (r"common/routing/", [BASE, TYPES, ROUTING, MESSAGES]),
     (r"common/env/", [BASE, ENV]),
@@ -94,35 +94,23 @@ RULES = [
       for s in SERVICES],
     *[(rf"services/{s}/", [r"common/", MESSAGES, STUBS, rf"services/({s}/|server_main)"]) for s in SERVICES],
     (r"services/server_main", [r"common/", r"services/server_main"]),
-    (r"tools/backup/", [r"common/", r"client/", r"services/", r"tools/", MESSAGES]),
-    (r"tools/", [r"common/", r"client/", r"gateway/(admin|console|replication|transfer|s3)/", r"tools/", MESSAGES]),
-    (r"node/",
-     [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/",
-      r"gateway/console/(waiting_)?console\.h", r"gateway/rpc/(services|graceful_stop)\.h",
-      r"tools/(apply|backup|import|keys)/", r"gateway/admin/methods/webhooks\.h"]),
-    (r"gateway/rpc/", [r"common/", r"client/", MESSAGES, r"gateway/(rpc|admin|replication|transfer)/", S3_CORE]),
-    (r"gateway/admin/", [r"common/", r"client/", MESSAGES, r"gateway/(admin|replication|transfer)/", S3_CORE]),
-    (r"gateway/replication/core/",
-     [BASE, TYPES, MESSAGES, r"gateway/replication/core/", r"gateway/s3/model/(check_budget|version_ids)\.h"]),
-    (r"gateway/replication/", [r"common/", r"client/", MESSAGES, r"gateway/(replication|transfer)/", S3_CORE]),
-    (r"gateway/transfer/", [r"common/", r"client/", MESSAGES, r"gateway/transfer/", S3_CORE]),
-    (r"gateway/(console|s3gateway)/", [r"common/", r"client/", MESSAGES, r"gateway/(s3|admin|rpc|console)/"]),
-    (GATEWAY_PURE,
-     [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/json/(cluster_backend|cut_text)\.h"]),
-    (r"gateway/s3/http/", [BASE, ENV, r"gateway/s3/http/"]),
-    (r"gateway/s3/model/(auto_encryption|key_ring_store|named_keys)\.cc",
-     [r"common/", r"client/", r"gateway/s3/(crypto/|model/|vault/keys\.h)"]),
-    *[(rf"gateway/s3/{layer}/",
-       [r"common/", r"client/", MESSAGES, *[rf"gateway/s3/{below}/" for below in S3_LAYERS[:index + 1]]])
+    (r"replication/core/",
+     [BASE, TYPES, MESSAGES, r"replication/core/", r"catalog/(config/check_budget|protocol/version_ids)\.h"]),
+    (r"s3/http/", [BASE, ENV, r"catalog/protocol/", r"s3/http/"]),
+    *[(rf"s3/{layer}/",
+       [r"common/", r"client/", r"catalog/", MESSAGES, *[rf"s3/{below}/" for below in S3_LAYERS[:index + 1]]])
       for index, layer in enumerate(S3_LAYERS)],
-    (r"gateway/s3/", [r"common/", r"client/", MESSAGES, r"gateway/s3/"]),
-    (r"gateway/json/protocol/", [BASE, TYPES, ENV, r"gateway/json/protocol/", r"gateway/json/\w+\.h"]),
-    (r"gateway/json/remote/",
-     [r"common/", r"client/", MESSAGES, STUBS, r"gateway/json/remote/", r"gateway/json/\w+\.h"]),
-    (r"gateway/json/embedded/",
-     [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/json/(embedded|remote)/",
-      r"gateway/json/\w+\.h"]),
-    (r"gateway/json/", [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/json/"]),
+    (r"importer/backup/", [r"common/", r"client/", r"services/", r"catalog/", r"importer/backup/", MESSAGES]),
+    (r"programs/ballast/", [r"common/", r"client/", MESSAGES, rf"({'|'.join(UPPER[:-1])}|programs/ballast)/"]),
+    (r"programs/", [r"common/", r"client/", r"services/", MESSAGES, STUBS, rf"({'|'.join(UPPER)})/(?!ballast/)"]),
+    *[(rf"{top}/", [r"common/", r"client/", MESSAGES, rf"({'|'.join(UPPER[:index + 1])})/"])
+      for index, top in enumerate(UPPER)],
+    (GATEWAY_PURE, [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/(cluster_backend|cut_text)\.h"]),
+    (r"gateway/protocol/", [BASE, TYPES, ENV, r"gateway/protocol/", r"gateway/\w+\.h"]),
+    (r"gateway/remote/", [r"common/", r"client/", MESSAGES, STUBS, r"gateway/remote/", r"gateway/\w+\.h"]),
+    (r"gateway/embedded/",
+     [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/(embedded|remote)/", r"gateway/\w+\.h"]),
+    (r"gateway/", [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/"]),
     (r"client/public/", [r"client/public/", BASE, TYPES, r"common/env/(clock|steady_condition)\.h", MESSAGES]),
     (r"client/", [r"common/", MESSAGES, STUBS, r"client/"]),
     (r"cmake/precompiled/", [MESSAGES, STUBS]),
@@ -131,7 +119,7 @@ RULES = [
     (r"bench/", [ANY]),
     (r"tests/", [ANY]),
 ]
-OWN = re.compile(r"^(common|services|client|gateway|tools|node|protos|bench|tests|examples)/")
+OWN = re.compile(rf"^(common|services|client|{'|'.join(UPPER)}|gateway|protos|bench|tests|examples)/")
 
 
 def violations(path, include_list):

@@ -9,6 +9,7 @@ DIRECTORIES = re.compile(r'\bk\w+Directory(?:\[\])? =\s*"([\w./]+)"|\bRecords\b 
 
 
 def violations(path, text, table):
+    text = re.sub(r"(?m)^#include .*", "", text)
     rows = re.findall(r'\.path = "([^"]+)"', table) + ["recovery/"]  # the files of other stores are no records
     matches = NAMES.findall(text) + (DIRECTORIES.findall(text) if re.search(r"\bRecords\b", text) else [])
     names = ["".join(groups).rstrip("/") + "/" for groups in matches]

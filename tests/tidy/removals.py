@@ -6,7 +6,8 @@ import re
 from source_tree import CODE, code_only
 
 AUDIT = "docs/internals/removals.md"
-PRODUCT = ("client/", "common/", "gateway/", "node/", "services/", "tools/")
+PRODUCT = ("common/", "services/", "client/", "catalog/", "s3/", "replication/", "admin/", "importer/", "programs/",
+           "gateway/")
 
 _REMOVAL = re.compile(
     r"\b(?:RemoveTree|RemoveRecursively|RemoveInSteps|RemoveCopy|ReplaceDirectory|MoveAside|Truncate|Rename|"

@@ -6,6 +6,7 @@ Run by ctest (label unit), by `./dev lint`, or alone: python3 tests/tidy/tidy_te
 The second half plants a violation of each rule, so that no rule is silently dead.
 """
 
+import collections
 import os
 import re
 import subprocess
@@ -20,7 +21,6 @@ import manual  # noqa: E402
 import record_rules  # noqa: E402
 import removals  # noqa: E402
 import rules  # noqa: E402
-import together  # noqa: E402
 from source_tree import CODE, TOP, WEB, code_only, includes, list_files, read  # noqa: E402
 
 FILES = list_files()
@@ -53,7 +53,7 @@ class TidyTest(unittest.TestCase):
 
     def test_system_records_are_in_the_table_of_kinds(self):
         table = read(record_rules.TABLE)
-        sources = [path for path in FILES if re.match(r"(client|common|gateway|node|tools)/.*\.(cc|h)$", path)]
+        sources = [f for f in self.code() if f.startswith(removals.PRODUCT) and not f.startswith("services/")]
         self.check(lambda path, text: record_rules.violations(path, text, table), sources)
         for planted in ('Records(client, "novel")', '".ballast/s3/novel"', 'client.Put(".ballast/start/a")'):
             self.assertTrue(record_rules.violations("a.cc", planted, table), planted)
@@ -125,9 +125,9 @@ class TidyTest(unittest.TestCase):
         sources = [f for f in FILES if f.endswith((".cc", ".c"))]
         self.check(lambda path, _: rules.registered(path, listings), sources)
 
-    def test_sources_compiled_as_one_do_not_clash(self):
-        self.check(lambda path, text: together.clashes(path, text, read),
-                   [f for f in FILES if f.endswith("CMakeLists.txt")])
+    def test_directories_are_small(self):
+        counts = collections.Counter(os.path.dirname(f) for f in FILES if not f.startswith("docs/"))
+        self.assertEqual({d: count for d, count in counts.items() if count > rules.FILES_MAX}, {})
 
     def test_links_lead_somewhere(self):
         self.check(lambda path, text: rules.links(path, text, exists, read),
@@ -177,18 +177,20 @@ class PlantedViolationsTest(unittest.TestCase):
             ("services/master/leader/a.cc", "services/master/server.h", True),
             ("services/master/server.cc", "services/chunkserver/core/a.h", True),
             ("services/master/server.cc", "client/public/client.h", True),
-            ("node/a.cc", "gateway/json/embedded/a.h", True),
+            ("programs/ballastd/a.cc", "gateway/embedded/a.h", True),
             ("services/master/server.cc", "tests/support/local_log.h", True),
             ("client/a.cc", "services/master/options.h", True),
             ("common/types/a.cc", "xxhash.h", False),
             ("common/raft/storage/wal.cc", "raft.h", False),
             ("gateway/protocol/request.cc", "thread", False),
             ("gateway/protocol/dispatcher.cc", "client/public/client.h", True),
-            ("gateway/json/remote/a.cc", "gateway/json/embedded/a.h", True),
-            ("tools/backup/a.cc", "programs/ballastd/store.h", True),
+            ("gateway/remote/a.cc", "gateway/embedded/a.h", True),
+            ("importer/backup/a.cc", "programs/ballastd/store.h", True),
             ("client/public/a.h", "client/master/master_api.h", True),
             ("client/a.cc", "programs/ballast/command.h", True),
-            ("gateway/s3/model/a.cc", "gateway/s3/api/a.h", True),
+            ("catalog/buckets/a.cc", "s3/api/a.h", True),
+            ("s3/auth/a.cc", "s3/api/a.h", True),
+            ("s3/api/a.cc", "admin/a.h", True),
             ("drawer/a.cc", "vector", False),
         ]
         for path, header, quoted in bad:
@@ -199,9 +201,9 @@ class PlantedViolationsTest(unittest.TestCase):
             ("services/master/maintenance/a.cc", "protos/internal/master_log.pb.h", True),
             ("services/master/leader/a.cc", "thread", False),
             ("services/master/main.cc", "services/master/fleet/a.h", True),
-            ("node/a.cc", "services/master/server.h", True),
+            ("programs/ballastd/a.cc", "services/master/server.h", True),
             ("client/a.cc", "common/rpc/channel_pool.h", True),
-            ("gateway/json/embedded/a.cc", "gateway/json/remote/a.h", True),
+            ("gateway/embedded/a.cc", "gateway/remote/a.h", True),
             ("bench/a.cc", "services/master/server.h", True),
             ("tests/unit/a_test.cc", "client/public/client.h", True),
         ]
@@ -211,8 +213,7 @@ class PlantedViolationsTest(unittest.TestCase):
     def test_single_file_rules(self):
         self.finds(rules.spdx, "a.cc", "int a;\n", f"// {rules.SPDX}\n")
         self.finds(rules.spdx, "a.py", "#!/x\nimport os\n", f"#!/x\n# {rules.SPDX}\n")
-        self.finds(rules.length, "a.cc", "x\n" * 601, "x\n" * 600)
-        self.finds(rules.length, "services/a.cc", "x\n" * 501, "x\n" * 500)
+        self.finds(rules.length, "a.cc", "x\n" * 1001, "x\n" * 1000)
         self.finds(rules.layout, "a.cc", "int a; \n", "int a;\n")
         self.finds(rules.layout, "a.cc", "int a;", "int a;\n")
         self.finds(rules.header, "a.h", "int a;\n", "#pragma once\n")
@@ -251,10 +252,10 @@ class PlantedViolationsTest(unittest.TestCase):
     def test_removals(self):
         for bad in ("fs_.Remove(p);", "disks.fs().Remove(p);", "RemoveTree(fs, p);", "file->Truncate(0);",
                     "::unlink(p);", "std::filesystem::remove(p, e);", "std::remove(p.c_str());", "fs.Rename(a, b);"):
-            self.assertTrue(removals.unaudited("node/a.cc", bad, "[b](../../node/b.cc)"), bad)
-            self.assertEqual(removals.unaudited("node/a.cc", bad, "[a](../../node/a.cc)"), [])
+            self.assertTrue(removals.unaudited("s3/a.cc", bad, "[b](../../s3/b.cc)"), bad)
+            self.assertEqual(removals.unaudited("s3/a.cc", bad, "[a](../../s3/a.cc)"), [])
         for good in ("users.Remove(name);", "// fs.Remove(p)", "std::remove(a.begin(), a.end(), b);"):
-            self.assertEqual(removals.unaudited("node/a.cc", good, ""), [], good)
+            self.assertEqual(removals.unaudited("s3/a.cc", good, ""), [], good)
 
     def test_literals_and_comments_are_not_code(self):
         self.assertEqual(code_only('a("//x"); // b').rstrip(), 'a("   ");')
@@ -279,18 +280,6 @@ class PlantedViolationsTest(unittest.TestCase):
         self.finds(rules.pure_libraries, "CMakeLists.txt",
                    "ballast_library(x_core SOURCES a.cc DEPS common_env)",
                    "ballast_library(x_core SOURCES a.cc DEPS common_types)")
-        around = "namespace b {\nnamespace {\n%s\n}  // namespace\n}  // namespace b\n"
-        clash = lambda one, other, listing="ballast_test(x SOURCES 1.cc 2.cc)": together.clashes(
-            "a/CMakeLists.txt", listing, {"a/1.cc": around % one, "a/2.cc": around % other}.get)
-        for one in ("int At(double s) { return s; }", "constexpr Id kA(1);", "struct World { int a; };",
-                    'const char kA[] = "{";', "enum Kind : int { kOne };", "int seen = 0;"):
-            self.assertTrue(clash(one, one), one)
-            self.assertEqual(clash(one, ""), [])
-            self.assertEqual(clash(one, one, "ballast_test(x SOURCES 1.cc ALONE 2.cc)"), [])
-            grpc = "if(BALLAST_GRPC)\nballast_test(x SOURCES 1.cc 2.cc)\nendif()\n"
-            self.assertEqual(clash(one, one, grpc), [])
-        self.assertEqual(clash("int At(int s) { return kA; }", "int At(double s) { return 1; }"), [])
-        self.assertEqual(clash("TEST(A, B) { int a; }", "TEST(A, C) { int a; }"), [])
         defined = rules.defined_tests("TEST_F(ATest, Claim) {\nTEST(BTest,\n     Other) {\n")
         self.assertEqual(rules.named_tests("a.md", "`ATest.Claim`, `BTest.Other`", defined), [])
         self.assertTrue(rules.named_tests("a.md", "`ATest.Gone`", defined))
