@@ -67,9 +67,10 @@ absl::Status CheckNotReplaced(client::Client& client, absl::string_view bucket) 
   if (!KnownReplacedStores().Contains(client)) return absl::OkStatus();
   ASSIGN_OR_RETURN(const v1::WriteFence fence, client::ReadWriteFence(client));
   if (absl::c_linear_search(fence.open_buckets(), bucket)) return absl::OkStatus();
-  return MakeError(v1::REASON_STORE_MOVED,
-                   absl::StrCat("the copy of this store has taken over; use ",
-                                fence.other_store().empty() ? "that" : fence.other_store()));
+  return ballast::MakeError(
+      v1::REASON_STORE_MOVED,
+      absl::StrCat("the copy of this store has taken over; use ",
+                   fence.other_store().empty() ? "that" : fence.other_store()));
 }
 
 namespace {

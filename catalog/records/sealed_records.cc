@@ -25,8 +25,8 @@ std::string SealedRecords::ObjectKey(const std::string& name) const {
 
 absl::Status SealedRecords::Explain(const std::string& name, const absl::Status& status) const {
   if (ReasonOf(status) != v1::REASON_OBJECT_NOT_FOUND) return status;
-  return MakeError(v1::REASON_OBJECT_NOT_FOUND,
-                   absl::StrCat("no such ", kind_.noun, ": '", name, "'"));
+  return ballast::MakeError(v1::REASON_OBJECT_NOT_FOUND,
+                            absl::StrCat("no such ", kind_.noun, ": '", name, "'"));
 }
 
 absl::Status SealedRecords::Store(const std::string& name, const SealedRecord& record,
