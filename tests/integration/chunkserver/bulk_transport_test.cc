@@ -462,7 +462,6 @@ TEST_F(BulkTransportTest, OneChunkGoesToServersOfEitherKindSideBySide) {
   TestDataServer own;
   BulkOnlyPort port(server_);
   FakeOwnServers servers;
-  servers.hosted = own.id();
   servers.write_chunk = [&](const std::string& id, const ChunkInMemory& chunk,
                             const WriteDone& done) {
     return id == own.id() && own.service().WriteOwnChunk(own.store(), chunk, done);

@@ -11,7 +11,7 @@ namespace ballast {
 
 // Offers the operations whose function is set.
 struct FakeOwnServers final : OwnChunkServers {
-  bool MayHost(const std::string& server_id) const override { return server_id == hosted; }
+  bool MayHost(const std::string& /*server_id*/) const override { return write_chunk != nullptr; }
   std::optional<LocalChunk> FindOpen(const std::string& server_id,
                                      ChunkHandle handle) const override {
     return find_open ? find_open(server_id, handle) : std::nullopt;
@@ -25,7 +25,6 @@ struct FakeOwnServers final : OwnChunkServers {
     return write_chunk && write_chunk(server_id, chunk, done);
   }
 
-  std::string hosted;
   std::function<std::optional<LocalChunk>(const std::string&, ChunkHandle)> find_open;
   std::function<bool(const v1::WriteSmallChunksRequest&, v1::WriteSmallChunksResponse&,
                      const WriteDone&)>

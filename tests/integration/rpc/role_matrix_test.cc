@@ -86,10 +86,10 @@ std::map<std::string, std::string> AllMethods() {
   tree.MapPath("", ".");
   google::protobuf::compiler::SourceTreeDescriptorDatabase sources(&tree);
   std::map<std::string, std::string> methods;
-  for (const auto& entry : std::filesystem::directory_iterator("protos")) {
+  for (const auto& entry : std::filesystem::recursive_directory_iterator("protos")) {
     if (entry.path().extension() != ".proto") continue;
     google::protobuf::FileDescriptorProto file;
-    CHECK(sources.FindFileByName("protos/" + entry.path().filename().string(), &file));
+    CHECK(sources.FindFileByName(entry.path().string(), &file));
     if (file.package() != "ballast.v1") continue;  // tests/e2e/admin has the services of gateway/
     for (const auto& service : file.service()) {
       for (const auto& method : service.method()) {

@@ -118,7 +118,7 @@ class FakeMaster final : public MasterApi {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::StatusOr<std::vector<v1::ChunkPlacement>> Place(
       Draft& draft, uint32_t count, const google::protobuf::RepeatedPtrField<std::string>& avoid,
-      bool with_stripes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+      bool with_stripes, bool any_just_failed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status Check(const std::string& key, const v1::Precondition& precondition)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   uint64_t Store(v1::GetObjectResponse object) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

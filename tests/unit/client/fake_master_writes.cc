@@ -14,7 +14,7 @@ namespace ballast::client {
 
 absl::StatusOr<std::vector<v1::ChunkPlacement>> FakeMaster::Place(
     Draft& draft, uint32_t count, const google::protobuf::RepeatedPtrField<std::string>& avoid,
-    bool with_stripes) {
+    bool with_stripes, bool any_just_failed) {
   const auto locate = [](const Server& server, v1::ReplicaLocation* location) {
     location->set_server_id(server.id);
     location->set_server_index(server.index);
@@ -28,9 +28,10 @@ absl::StatusOr<std::vector<v1::ChunkPlacement>> FakeMaster::Place(
   }
   const std::vector<Server> willing = chosen;
   const bool codes = with_stripes && profile_.coded() && willing.size() >= profile_.fragments();
-  // Avoided ones only where there are not enough others.
+  // Avoided ones only where there are not enough others. A failure shortens the chain.
+  const uint32_t enough = any_just_failed ? std::min(required_, draft.wanted) : draft.wanted;
   for (const Server& server : avoided) {
-    if (chosen.size() < draft.wanted) {
+    if (chosen.size() < enough) {
       chosen.push_back(server);
     }
   }
@@ -68,8 +69,8 @@ absl::Status FakeMaster::BeginWrite(const v1::BeginWriteRequest& request,
   if (draft.upload != 0 && !drafts_.contains(draft.upload)) {
     return MakeError(v1::REASON_DRAFT_ENDED, "no such upload");
   }
-  auto placed =
-      Place(draft, request.chunk_count(), request.avoid_server_ids(), request.with_stripes());
+  auto placed = Place(draft, request.chunk_count(), request.avoid_server_ids(),
+                      request.with_stripes(), /*any_just_failed=*/false);
   if (!placed.ok()) {
     return placed.status();
   }
@@ -97,7 +98,8 @@ absl::Status FakeMaster::AllocateChunks(const v1::AllocateChunksRequest& request
     return MakeError(v1::REASON_DRAFT_ENDED, "no such draft");
   }
   auto placed =
-      Place(it->second, request.chunk_count(), request.avoid_server_ids(), request.with_stripes());
+      Place(it->second, request.chunk_count(), request.avoid_server_ids(), request.with_stripes(),
+            request.avoid_server_ids_size() > request.remembered_server_ids_size());
   if (!placed.ok()) {
     return placed.status();
   }

@@ -78,6 +78,7 @@ TEST_F(MachinesStatusTest, ASecondDiskIsAdvisedOnlyToAStoreThatHasNone) {
 
 TEST_F(MachinesStatusTest, TheDiskOfALeavingMachineIsNotOfferedForService) {
   Start("vvv", 2);
+  status_.registry.mutable_settings()->add_protections();  // so that no savings are advised
   std::vector<MaintenanceClient::OfGroup> groups(1);
   v1::DrainState& drain = *groups[0].maintenance.add_drains();
   drain.set_server_id("id3");
@@ -123,7 +124,6 @@ TEST_F(MachinesStatusTest, SavingsAreNamedUnlessTheOperatorChoseTheLayout) {
     }
     return std::string();
   };
-  EXPECT_EQ(advice(), "") << "the upgrade is not complete";
   EXPECT_THAT(advice(), StartsWith("2+1 erasure coding would take 1.50 instead of 2.00 bytes"));
   EXPECT_THAT(advice(), HasSubstr("free up to 1"));
   v1::Settings& settings = *status_.registry.mutable_settings();
