@@ -120,6 +120,21 @@ absl::Status SetAutoEncryption(client::Client& client, bool on, const s3::KeyFil
       absl::StrCat("MINIO_KMS_AUTO_ENCRYPTION: ", status.message()));
 }
 
+// The times of MinIO's last write, as of the conversion and now, in Unix nanoseconds.
+struct LaterRun {
+  int64_t converted = 0;
+  int64_t last_write = 0;
+};
+
+// None unless MinIO has run on `disks` since the conversion.
+std::optional<LaterRun> FindLaterRun(const StartRecord& record,
+                                     const std::vector<std::string>& disks) {
+  LaterRun run;
+  if (!absl::SimpleAtoi(record.Field(kLastWriteField), &run.converted)) return std::nullopt;
+  run.last_write = LastMinioWrite(disks);
+  return run.last_write > run.converted ? std::optional(run) : std::nullopt;
+}
+
 }  // namespace
 
 MinioConversion::MinioConversion(ConversionFlags flags, std::vector<std::string> directories,
@@ -208,11 +223,9 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
 // Otherwise a return to Ballast would undo what has been revoked in MinIO meanwhile.
 absl::Status MinioConversion::FollowLaterRun(client::Client& client,
                                              const s3::EndpointOptions& endpoint) {
-  const int64_t last_write = LastMinioWrite(source_.paths);
-  int64_t converted = 0;
-  if (flags_.mode == "ignore" || !record_.Field(kConsumedField).empty() ||
-      !absl::SimpleAtoi(record_.Field(kLastWriteField), &converted) || last_write <= converted ||
-      record_.Field(kFollowedField) == absl::StrCat(last_write)) {
+  const std::optional<LaterRun> run = FindLaterRun(record_, source_.paths);
+  if (flags_.mode == "ignore" || !record_.Field(kConsumedField).empty() || !run.has_value() ||
+      record_.Field(kFollowedField) == absl::StrCat(run->last_write)) {
     return absl::OkStatus();
   }
   const bool is_distributed = !flags_.hosts.empty();
@@ -220,10 +233,10 @@ absl::Status MinioConversion::FollowLaterRun(client::Client& client,
       is_distributed ? absl::UnimplementedError("that needs all its machines")
                      : FollowRightsOfMinio(client, source_, endpoint, cancel_, notes_);
   if (!followed.ok()) {
-    if (LastChangeOfMinioRights(source_.paths) <= converted) return absl::OkStatus();
+    if (LastChangeOfMinioRights(source_.paths) <= run->converted) return absl::OkStatus();
     return RefuseEarlierRights(followed, ImportAdvice(source_.paths, is_distributed));
   }
-  record_.fields[kFollowedField] = absl::StrCat(last_write);
+  record_.fields[kFollowedField] = absl::StrCat(run->last_write);
   return WriteStartRecord(client, record_);
 }
 
@@ -313,8 +326,7 @@ std::unique_ptr<SkippedDataWatch> MinioConversion::WatchSkippedData(Store& store
   const std::string caution = watch->Caution();
   if (!caution.empty()) notes_.push_back(caution);
   const std::string disks = absl::StrJoin(source_.paths, ", ");
-  if (int64_t converted = 0; absl::SimpleAtoi(record_.Field(kLastWriteField), &converted) &&
-                             LastMinioWrite(source_.paths) > converted) {
+  if (FindLaterRun(record_, source_.paths).has_value()) {
     notes_.push_back(
         absl::StrCat("MinIO has run on ", disks,
                      " since the conversion, and what it stored then is NOT in this store; ",
