@@ -34,7 +34,6 @@ void AddGroupBacklog(const v1::GetEventBacklogResponse::Backlog& part, WebhookBa
   }
   sum.set_backlog_events(sum.backlog_events() + part.events());
   sum.set_backlog_bytes(sum.backlog_bytes() + part.bytes());
-  sum.set_full_shards(sum.full_shards() + part.full_shards());
   sum.set_used_percent(std::max(sum.used_percent(), part.used_percent()));
   if (s3::TargetOfQueue(part.target()) == part.target())
     backlog.changes_percent = std::max(backlog.changes_percent, part.used_percent());
@@ -57,7 +56,7 @@ v1::Finding::Severity EventBacklogSeverity(const WebhookBacklog& backlog, bool i
                                            absl::Time now) {
   const v1::admin::Webhook& sum = backlog.sum;
   if (sum.backlog_events() == 0) return v1::Finding::SEVERITY_UNSPECIFIED;
-  if (sum.full_shards() > 0 || sum.used_percent() >= 100) return v1::Finding::SEVERITY_CRITICAL;
+  if (sum.used_percent() >= 100) return v1::Finding::SEVERITY_CRITICAL;
   const bool stuck =
       now - backlog.failing_since >= (is_broker ? kBrokerFailingMax : kEventFailingMax) ||
       now - EventTime(sum.oldest_unix_ms()) >= kEventWaitMax;
@@ -75,7 +74,7 @@ std::string EventBacklogText(const std::string& name, const WebhookBacklog& back
       client::Quantity(sum.backlog_events(), "undelivered event", "undelivered events"), " since ",
       EventTimeText(sum.oldest_unix_ms()));
   if (sum.failing_keys() > 0) absl::StrAppend(&text, " (", sum.error(), ")");
-  if (sum.full_shards() > 0 || (s3::IsBrokerTarget(name) && backlog.changes_percent >= 100))
+  if (s3::IsBrokerTarget(name) && backlog.changes_percent >= 100)
     return text + "; its queue is full, and writes are refused";
   if (backlog.changes_percent >= 100)
     return text + "; its queue is full, and new events are dropped";

@@ -26,8 +26,6 @@ TEST(EventReportTest, TheSeverityRisesBeforeAnythingIsDropped) {
   EXPECT_EQ(after(0).at(0).severity(), v1::Finding::SEVERITY_DEGRADED);
   backlog.set_used_percent(100);
   EXPECT_THAT(after(0).at(0).text(), ::testing::HasSubstr("new events are dropped"));
-  backlog.clear_used_percent();  // as from version 1.0
-  backlog.set_full_shards(1);
   EXPECT_EQ(after(0).at(0).severity(), v1::Finding::SEVERITY_CRITICAL);
 }
 
