@@ -135,11 +135,6 @@ absl::StatusOr<std::vector<Bucket>> ListReplicable(Buckets& buckets,
       [](const Bucket& bucket) { return !bucket.replication.empty() || bucket.generation == 0; });
 }
 
-absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buckets& buckets) {
-  RETURN_IF_ERROR(EnforceStoreRules(client, buckets));
-  return buckets.List();
-}
-
 absl::Status EnforceStoreRules(client::Client& client, Buckets& buckets) {
   auto loaded = LoadStoreRules(client);
   if (client::IsUnreadableRecord(loaded.status())) return absl::OkStatus();
@@ -163,7 +158,7 @@ absl::Status AddStoreTargets(client::Client& client, Bucket& fresh) {
   fresh.replication.clear();
   if (!fresh.view.empty()) return absl::OkStatus();
   auto loaded = LoadStoreRules(client);
-  // ApplyStoreRules adds the targets once the rules can be read.
+  // EnforceStoreRules adds the targets once the rules can be read.
   if (client::IsUnreadableRecord(loaded.status())) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, std::move(loaded));
   if (rules.empty()) {

@@ -17,7 +17,7 @@ namespace ballast::s3 {
 
 absl::StatusOr<std::vector<StoreRule>> LoadStoreRules(client::Client& client,
                                                       client::Cancellation* cancel = nullptr);
-// Changes only their record; ApplyStoreRules changes the buckets.
+// Changes only their record; EnforceStoreRules changes the buckets.
 absl::Status ChangeStoreRules(client::Client& client,
                               const std::function<absl::Status(std::vector<StoreRule>&)>& change);
 
@@ -30,11 +30,9 @@ absl::StatusOr<Replication> PlanReplication(const Bucket& bucket, const Replicat
 absl::Status ChangeReplication(Buckets& buckets, const std::string& name,
                                const ReplicationChange& change);
 
-// Returns all buckets, after it has made them follow the store's rules and finished interrupted changes of
-// replication. It writes nothing if they already do. A bucket that cannot have the rules is returned as it is.
-// Any other failure of a bucket is returned after the others are done.
-absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buckets& buckets);
-// The same without a result, for which it would have to read every bucket.
+// Makes all buckets follow the store's rules, and finishes interrupted changes of replication. It writes nothing
+// if they already do. A bucket that cannot have the rules stays as it is. Any other failure of a bucket is
+// returned after the others are done.
 absl::Status EnforceStoreRules(client::Client& client, Buckets& buckets);
 // The buckets that have or may need targets.
 absl::StatusOr<std::vector<Bucket>> ListReplicable(Buckets& buckets,

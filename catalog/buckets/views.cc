@@ -167,15 +167,6 @@ const std::string& RequestedNameOf(const Bucket& bucket) {
   return bucket.through == nullptr ? bucket.name : bucket.through->name;
 }
 
-absl::StatusOr<std::vector<Bucket>> ListReadable(Buckets& buckets) {
-  std::vector<Bucket> readable;
-  RETURN_IF_ERROR(ScanReadable(buckets, client::ListOptions(), [&readable](Bucket&& bucket) {
-    readable.push_back(std::move(bucket));
-    return true;
-  }));
-  return readable;
-}
-
 absl::Status ScanReadable(Buckets& buckets, const client::ListOptions& range,
                           Buckets::Visitor visit) {
   absl::Status failure;

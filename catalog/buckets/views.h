@@ -73,9 +73,7 @@ bool ShowsSnapshot(const Bucket& bucket);
 const std::string& RequestedNameOf(const Bucket& bucket);
 
 // What ListBuckets shows, by that name: the buckets, and the listed views that show something, as FindReadable
-// returns them.
-absl::StatusOr<std::vector<Bucket>> ListReadable(Buckets& buckets);
-// The same, as Buckets::ScanRecords.
+// returns them. It scans as Buckets::ScanRecords does.
 absl::Status ScanReadable(Buckets& buckets, const client::ListOptions& range,
                           Buckets::Visitor visit);
 

@@ -132,15 +132,6 @@ std::optional<FileKey> ParseNamedKey(absl::string_view text) {
   return FileKey{std::string(fields.first), *key};
 }
 
-absl::StatusOr<std::vector<Key>> ParseKeyFile(absl::string_view text) {
-  const absl::StatusOr<std::vector<FileKey>> named = ParseFileKeys(text);
-  if (!named.ok()) return named.status();
-  std::vector<Key> keys;
-  keys.reserve(named->size());
-  for (const FileKey& one : *named) keys.push_back(one.key);
-  return keys;
-}
-
 absl::StatusOr<std::vector<FileKey>> ParseFileKeys(absl::string_view text) {
   if (absl::StartsWith(text, "ballast sealing key, format 2") ||
       absl::StartsWith(text, "ballast sealing key, format 3")) {

@@ -76,8 +76,6 @@ std::optional<FileKey> ParseNamedKey(absl::string_view text);
 
 // The keys of a key file, at least one. INVALID_ARGUMENT names a line, but never quotes it.
 absl::StatusOr<std::vector<FileKey>> ParseFileKeys(absl::string_view text);
-// The same without their names.
-absl::StatusOr<std::vector<Key>> ParseKeyFile(absl::string_view text);
 
 // Holds named master keys outside the store, and need not reveal them. Thread-safe; calls may block.
 // Failure: FAILED_PRECONDITION names the key that is missing or different.

@@ -85,19 +85,4 @@ void LogProgress(absl::string_view event, std::initializer_list<LogField> fields
 
 void SetLogLevel(LogLevel level) { log_threshold = level; }
 
-bool ParseLogLevel(absl::string_view text, LogLevel* level) {
-  if (text == "debug") {
-    *level = LogLevel::kDebug;
-  } else if (text == "info") {
-    *level = LogLevel::kInfo;
-  } else if (text == "warning") {
-    *level = LogLevel::kWarning;
-  } else if (text == "error") {
-    *level = LogLevel::kError;
-  } else {
-    return false;
-  }
-  return true;
-}
-
 }  // namespace ballast

@@ -44,7 +44,4 @@ inline void LogError(absl::string_view event, std::initializer_list<LogField> fi
 // Lines below `level` are dropped. The default is kInfo.
 void SetLogLevel(LogLevel level);
 
-// Parses "debug", "info", "warning" or "error"; false for anything else.
-bool ParseLogLevel(absl::string_view text, LogLevel* level);
-
 }  // namespace ballast

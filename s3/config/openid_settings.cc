@@ -202,12 +202,6 @@ absl::Status WithdrawOthers(const OpenIdSettings& settings, const std::string& n
 
 }  // namespace
 
-absl::Status StoreOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
-                                 client::Client& client) {
-  std::unique_ptr<PeriodicJob> no_retry;
-  return ApplyOpenIdSettings(settings, node, client, no_retry);
-}
-
 absl::Status ApplyOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
                                  client::Client& client, std::unique_ptr<PeriodicJob>& retry) {
   retry.reset();

@@ -42,10 +42,7 @@ bool HasLeftCluster(const v1::ListNodesResponse& cluster, const std::string& nod
 // start, also with no provider: one that came from variables is removed with its users and their keys once no
 // node's variables describe it. `node` identifies this node across restarts. A provider that was added by a
 // command is kept as it is, with a warning in the log. Failure: the client's; the same call completes it.
-absl::Status StoreOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
-                                 client::Client& client);
-
-// Likewise, and if a provider could not be withdrawn, `retry` becomes a job that repeats that until it
+// If a provider could not be withdrawn, `retry` becomes a job that repeats that until it
 // succeeds. `client` must outlive the job.
 absl::Status ApplyOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
                                  client::Client& client, std::unique_ptr<PeriodicJob>& retry);

@@ -38,7 +38,6 @@ class DecodeSets {
 
   // What was decoded from `inputs` did not have its checksum.
   void MarkWrong(absl::Span<const uint32_t> inputs) { wrong_.push_back(ParityOf(inputs)); }
-  bool any_wrong() const { return !wrong_.empty(); }
 
   // The parity fragments among `inputs`, one bit for each index.
   uint32_t ParityOf(absl::Span<const uint32_t> inputs) const;

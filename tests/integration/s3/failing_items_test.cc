@@ -183,7 +183,7 @@ TEST_F(FailingItemsTest, ABucketThatCannotTakeTheRulesForAllIsNamedAfterTheOther
   };
   ASSERT_TRUE(s3::ChangeStoreRules(*client_, add).ok());
   s3::Buckets buckets(*client_);
-  EXPECT_THAT(s3::ApplyStoreRules(*client_, buckets).status().ToString(),
+  EXPECT_THAT(s3::EnforceStoreRules(*client_, buckets).ToString(),
               HasSubstr("bucket 'first' does not follow"));
   EXPECT_THAT(buckets.FindCurrent("second").value().replication, HasSubstr("copy"));
 }

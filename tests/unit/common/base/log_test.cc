@@ -62,16 +62,5 @@ TEST(LogTest, DropsLinesBelowTheLevel) {
   SetLogLevel(LogLevel::kInfo);
 }
 
-TEST(LogTest, ParsesLevelNames) {
-  LogLevel level = LogLevel::kInfo;
-  EXPECT_TRUE(ParseLogLevel("warning", &level));
-  EXPECT_EQ(level, LogLevel::kWarning);
-  EXPECT_TRUE(ParseLogLevel("debug", &level));
-  EXPECT_EQ(level, LogLevel::kDebug);
-  EXPECT_FALSE(ParseLogLevel("Warning", &level));
-  EXPECT_FALSE(ParseLogLevel("", &level));
-  EXPECT_EQ(level, LogLevel::kDebug);
-}
-
 }  // namespace
 }  // namespace ballast

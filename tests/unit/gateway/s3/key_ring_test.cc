@@ -77,11 +77,11 @@ TEST(KeyRingTest, RefusesTruncatedRecords) {
 
 TEST(KeyRingTest, AKeyFileHasOneKeyPerLineAndIsNeverQuoted) {
   const auto keys =
-      ParseKeyFile("# new\n" + std::string(64, 'A') + "\r\n\n" + std::string(64, '0'));
+      ParseFileKeys("# new\n" + std::string(64, 'A') + "\r\n\n" + std::string(64, '0'));
   ASSERT_EQ(keys->size(), 2u);
-  EXPECT_EQ(keys->front().Reveal(), std::string(32, '\xaa'));
-  EXPECT_FALSE(ParseKeyFile("# nothing\n").ok());
-  const absl::Status status = ParseKeyFile("\n" + std::string(63, '7')).status();
+  EXPECT_EQ(keys->front().key.Reveal(), std::string(32, '\xaa'));
+  EXPECT_FALSE(ParseFileKeys("# nothing\n").ok());
+  const absl::Status status = ParseFileKeys("\n" + std::string(63, '7')).status();
   EXPECT_TRUE(absl::StartsWith(status.message(), "line 2 "));
   EXPECT_FALSE(absl::StrContains(status.message(), "777"));
 }
