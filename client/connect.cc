@@ -27,6 +27,7 @@
 #include "common/security/security_directory.h"
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "protos/cluster_service.pb.h"
 
 // How a Client comes to be: it finds its cluster and the servers speak gRPC.
@@ -165,7 +166,7 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
         return KnownCluster{.facts = *std::move(facts), .configuration = {}};
       }
       // The masters would be no more acceptable, and would look like an outage.
-      const bool untrusted = absl::StrContains(cluster.status().message(), kUntrustedServerText);
+      const bool untrusted = IsUntrustedServer(cluster.status());
       // Only the controller of this machine hands out the certificate that the masters require.
       const bool lacks_certificate = known->facts.security_mode() >= v1::SECURITY_MODE_ENFORCED &&
                                      !GetProcessSecurity().dials_tls;

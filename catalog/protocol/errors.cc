@@ -4,6 +4,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 
 namespace ballast::s3 {
 namespace {
@@ -30,10 +31,9 @@ absl::Status ToS3(const absl::Status& status) {
     case v1::REASON_OBJECT_LOCKED:
       return MakeError(
           kAccessDenied,
-          absl::StrCat(status.message(),
-                       absl::StrContains(status.message(), "under governance retention")
-                           ? "; bypassing it needs s3:BypassGovernanceRetention"
-                           : ""));
+          absl::StrCat(status.message(), IsGovernanceRetention(status)
+                                             ? "; bypassing it needs s3:BypassGovernanceRetention"
+                                             : ""));
     case v1::REASON_DRAFT_ENDED:
       return MakeError(kNoSuchUpload, "the upload does not exist, or was completed or aborted");
     case v1::REASON_NO_SPACE:

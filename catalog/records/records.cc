@@ -16,8 +16,8 @@
 #include "client/master/cache_age.h"
 #include "common/base/status_macros.h"
 #include "common/env/memory_budget.h"
-#include "common/types/chunks/lost_content.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "common/types/objects/key.h"
 
 namespace ballast::client {

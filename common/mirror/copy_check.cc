@@ -23,6 +23,7 @@
 #include "common/raft/storage/wal.h"
 #include "common/raft/storage/wal_format.h"
 #include "common/raft/storage/wire_bytes.h"
+#include "common/types/error_texts.h"
 
 namespace ballast::mirror {
 
@@ -109,7 +110,7 @@ absl::Status WithRemedy(const absl::Status& status) {
   // Only damage is a reason to restore; a lack of permissions or resources is not.
   if (status.ok() || absl::IsFailedPrecondition(status) || absl::IsPermissionDenied(status) ||
       absl::IsResourceExhausted(status) || absl::IsUnavailable(status) ||
-      absl::StrContains(status.message(), std::strerror(EACCES))) {
+      IsDeniedFileAccess(status)) {
     return status;
   }
   return MetadataLost(

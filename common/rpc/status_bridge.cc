@@ -8,6 +8,7 @@
 #include "common/base/printable.h"
 #include "common/rpc/trust/process_security.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "protos/errors.pb.h"
 
 namespace ballast {
@@ -28,14 +29,6 @@ std::string MessageOf(const absl::Status& status) {
     }
   }
   return text;
-}
-
-// gRPC's own texts for a call that a server cancelled for lack of buffers. Its code, RESOURCE_EXHAUSTED,
-// is also that of an oversized message, which a retry does not help.
-bool IsOutOfBuffers(const grpc::Status& status) {
-  return status.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED &&
-         (absl::StrContains(status.error_message(), "Buffers full") ||
-          absl::StrContains(status.error_message(), "RST_STREAM with error code 11"));
 }
 
 }  // namespace
@@ -82,16 +75,17 @@ absl::Status FromGrpc(const grpc::Status& status) {
         "the server does not offer this call: it is still waiting for its peers (see its log), "
         "or is another kind of server");
   }
-  if (IsOutOfBuffers(status)) {
+  absl::Status plain(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
+  if (IsOutOfBuffers(plain)) {
     return absl::UnavailableError("the server has too many bytes in flight; retry later");
   }
-  if (status.error_code() == grpc::StatusCode::UNAVAILABLE &&
-      status.error_message().ends_with(kUntrustedServerText)) {
+  // A server that relays such a failure has added the advice already.
+  if (absl::IsUnavailable(plain) && EndsAsUntrustedServer(plain)) {
     return absl::UnavailableError(
         status.error_message() +
         " (the credentials may be another cluster's, or from before a rotation of the keys)");
   }
-  return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
+  return plain;
 }
 
 }  // namespace ballast

@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <string>
 
+#include <cstdlib>
+#include <memory>
+#include <utility>
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -22,6 +25,7 @@
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/server/server_call.h"
 #include "common/rpc/trust/process_security.h"
+#include "common/types/error_texts.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/connection/admin_clients.h"
 #include "programs/ballast/objects/encrypting_path.h"
@@ -34,9 +38,6 @@
 #include "protos/shardctl_service.pb.h"
 #include "replication/transfer/http_client.h"
 #include "replication/transfer/remote_store.h"
-#include <cstdlib>
-#include <memory>
-#include <utility>
 
 namespace ballast::client {
 namespace {
@@ -157,7 +158,7 @@ int RunCommand(const CliParse& parse, Cancellation& cancel) {
   absl::Status status = Run(parse, options, command);
   if (!options.offline && options.address.empty() && command.client == nullptr &&
       command.endpoint == nullptr && status.code() == absl::StatusCode::kUnavailable &&
-      !absl::StrContains(status.message(), kUntrustedServerText)) {
+      !IsUntrustedServer(status)) {
     status = absl::UnavailableError(
         absl::StrCat(status.message(),
                      "; is the store running? Start it with ballastd, or select "

@@ -22,7 +22,7 @@
 #include "common/metrics/exporter.h"
 #include "common/rpc/bulk/bulk_channel.h"
 #include "common/security/join_token.h"
-#include "common/types/chunks/lost_content.h"
+#include "common/types/error_texts.h"
 #include "importer/backup/added_disks.h"
 #include "programs/ballastd/cluster/node_keeper.h"
 #include "programs/ballastd/disks/degraded_start.h"

@@ -19,6 +19,7 @@
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
 #include "common/security/security_directory.h"
+#include "common/types/error_texts.h"
 
 namespace ballast::keys {
 namespace {
@@ -126,7 +127,7 @@ namespace {
 constexpr char kWrappingLabel[] = "ballast wrapping key";
 
 absl::Status WithVersionRemedy(const absl::Status& failure, absl::string_view ciphertext) {
-  if (!absl::StrContains(failure.message(), "too old")) return failure;
+  if (!IsRetiredVaultKeyVersion(failure)) return failure;
   const absl::string_view rest = absl::StripPrefix(ciphertext, "vault:v");
   return {failure.code(),
           absl::StrCat(failure.message(), "; in Vault, lower min_decryption_version to ",

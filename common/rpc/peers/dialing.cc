@@ -20,6 +20,7 @@
 #include "common/rpc/trust/process_security.h"
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 
 namespace ballast {
 namespace {
@@ -102,8 +103,7 @@ bool AcceptsConnections(const std::string& address) {
 }
 
 bool IsClusterSlow(const absl::Status& failure, const std::vector<std::string>& addresses) {
-  if (!IsRetryable(failure) || absl::StrContains(failure.message(), kUntrustedServerText))
-    return false;
+  if (!IsRetryable(failure) || IsUntrustedServer(failure)) return false;
   if (ReasonOf(failure) != v1::REASON_UNSPECIFIED) return true;
   return absl::c_any_of(addresses, [](const std::string& address) {
     if (!AcceptsConnections(address)) return false;

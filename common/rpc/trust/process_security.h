@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "common/security/certificates.h"
 #include "common/types/cluster/role.h"
+#include "common/types/error_texts.h"
 
 namespace grpc {
 class Channel;
@@ -54,12 +55,6 @@ Caller CallerOf(const grpc::ServerContextBase& context);
 absl::Status RecheckCaller(const grpc::ServerContextBase& context);
 // In PEM form; empty without one.
 std::string CertificateOfCaller(const grpc::ServerContextBase& context);
-
-// How gRPC ends the message of a call to a server whose certificate is not of a trusted authority.
-inline constexpr char kUntrustedServerText[] = "certificate verify failed";
-
-// True if a server refused the call because the caller's certificate is revoked.
-bool IsRevokedError(const absl::Status& status);
 
 // A TLS channel without a client certificate, whatever the process's setting. With an empty
 // `authority` the server is not verified, and nothing secret may be sent.

@@ -5,6 +5,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/types/error_texts.h"
 
 namespace ballast {
 namespace {
@@ -168,9 +169,6 @@ constexpr absl::string_view kRenewalMethods[] = {
     "/ballast.v1.ShardControl/Query",     "/ballast.v1.ShardControl/Watch",
 };
 
-// Part of the protocol: a refusal by the transport cannot carry an error detail.
-constexpr char kRevokedText[] = "the caller's certificate was revoked";
-
 bool Includes(Audience audience, Role role) {
   switch (audience) {
     case kEverybody:
@@ -264,10 +262,6 @@ absl::Status Authorize(const MethodRule* rule, const Peer& peer, const ProcessSe
     return absl::UnavailableError("the caller's certificate expired, and has yet to be renewed");
   }
   return absl::OkStatus();
-}
-
-bool IsRevokedError(const absl::Status& status) {
-  return absl::IsUnauthenticated(status) && absl::StrContains(status.message(), kRevokedText);
 }
 
 }  // namespace ballast

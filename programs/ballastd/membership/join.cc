@@ -24,6 +24,7 @@
 #include "common/security/join_token.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/disks/key_erasure.h"
@@ -173,7 +174,7 @@ class Joiner {
     absl::Status status = IsCurrentNode() ? RetryFor(kTokenJoinLimit, attempt)
                                           : RetryWhileClusterResponds(kTokenJoinLimit, attempt);
     // The token of its first join may still be in its configuration.
-    if (IsCurrentNode() && !absl::StrContains(status.message(), shardctl::kNodeRemovedText)) {
+    if (IsCurrentNode() && !IsNodeRemoved(status)) {
       return absl::OkStatus();
     }
     if (stored_.locked_out && absl::IsPermissionDenied(status))
@@ -297,7 +298,7 @@ class Joiner {
       request.set_address(options_.address);
       const absl::Status status = enrollment->Check(request, security::GenerateKey());
       if (!IsRetryable(status)) {
-        return status.ok() || absl::StartsWith(status.message(), "the join token has expired");
+        return status.ok() || IsJoinTokenExpired(status);
       }
     }
     // An election may need this node's vote, so it cannot wait. A token names the controllers of its time.
@@ -354,8 +355,7 @@ class Joiner {
     const absl::Status status = CheckEnrollment(*enrollment, stored_.credentials.key);
     const bool is_restored =
         status.ok() && !TrustsAuthority(stored_.credentials, token.authority_sha256());
-    if (is_restored || stored_.locked_out ||
-        absl::StrContains(status.message(), shardctl::kNodeRemovedText)) {
+    if (is_restored || stored_.locked_out || IsNodeRemoved(status)) {
       return true;
     }
     if (stored_.named_sealing_keys.empty()) RETURN_IF_ERROR(status);  // says more than OtherCluster

@@ -17,6 +17,7 @@
 #include "common/rpc/trust/process_security.h"
 #include "common/security/certificates.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "protos/cluster_service.pb.h"
 #include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/server.h"
@@ -60,7 +61,7 @@ bool LeaderExcludes(const std::string& leader, const std::string& cluster_id) {
       CallServer<v1::ListNodesResponse>(*MakeChannel(leader), cluster_id, v1::ListNodesRequest(),
                                         kLeaderProbeTimeout)
           .status();
-  return IsRevokedError(status) || absl::StrContains(status.message(), shardctl::kNodeUnknownText);
+  return IsRevokedError(status) || IsNodeUnknown(status);
 }
 
 }  // namespace

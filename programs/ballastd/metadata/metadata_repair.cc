@@ -21,6 +21,7 @@
 #include "common/raft/storage/member_folder.h"
 #include "common/raft/storage/snapshot_replacement.h"
 #include "common/rpc/server/server_call.h"
+#include "common/types/error_texts.h"
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/cluster/other_nodes.h"
 #include "programs/ballastd/disks/disk_entries.h"
@@ -247,7 +248,7 @@ absl::Status MetadataRepair::OnStartFailure(const char* service, const absl::Sta
   const std::optional<std::string> loss = mirror::LossOf(status);
   if (!absl::IsDataLoss(status) && !loss.has_value()) return status;
   // The database and the snapshot store report a file that they may not open as unusable.
-  if (absl::StrContains(status.message(), std::strerror(EACCES))) return status;
+  if (IsDeniedFileAccess(status)) return status;
   if (Peers("shardctl").empty()) return service == nullptr ? status : mirror::WithRemedy(status);
   absl::Status damage = absl::DataLossError(loss.value_or(std::string(status.message())));
   if (was_reset_) return damage;

@@ -13,6 +13,7 @@
 #include "common/types/cluster/role.h"
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 
 namespace ballast::shardctl {
 namespace {

@@ -26,13 +26,6 @@ inline constexpr size_t kClusterRecordBytesMax = 1000 << 10;
 inline constexpr uint64_t kMsPerDay = uint64_t{24} * 3600 * 1000;
 inline constexpr uint64_t kCertificateLifetimeDefaultMs = kMsPerDay * 365 * 3;
 
-// Part of the protocol: why EnrollNode refuses a key.
-inline constexpr char kNodeRemovedText[] = "this node was removed from the cluster";
-// Part of the protocol: why CheckNodeIsKnown fails.
-inline constexpr char kNodeUnknownText[] =
-    "the leader does not know this node: it leads a second cluster, or was restored from before "
-    "the node joined";
-
 // Drops the invitations that are useless, and one expired principal if there is no room for another.
 // Principals stay that long because `now_ms` may be wrong, and one that is dropped can no longer be
 // revoked. Applied before every change.

@@ -8,9 +8,9 @@
 
 #include "absl/strings/match.h"
 #include "common/base/status_macros.h"
-#include "common/types/chunks/lost_content.h"
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "common/types/limits.h"
 #include "services/master/leader/objects/chunk_locations.h"
 #include "services/master/metadata/commands.h"
