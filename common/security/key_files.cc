@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -23,7 +24,7 @@ namespace {
 constexpr char kSecretWrappedTitle[] = "ballast sealing key, format 2\n";
 constexpr char kServiceWrappedTitle[] = "ballast sealing key, format 3\n";
 constexpr char kPrivateKeyTitle[] = "ballast private key, format 1\n";
-constexpr char kLockedText[] = " is encrypted, and ";
+constexpr char kLockedPayload[] = "ballast/locked-file";
 
 std::string WithWrappedKey(const std::string& head, const std::string& plain) {
   return WithChecksum(absl::StrCat(head, absl::Base64Escape(WrapStoredKey(plain)), "\n"));
@@ -94,19 +95,21 @@ std::vector<WrappedFile> ListWrappedFiles(FileSystem& fs, const std::string& dir
 }
 
 absl::Status LockedFileError(const WrappedFile& file) {
-  if (file.origin != kSecretKeyOrigin) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(file.path, kLockedText, "its key is wrapped by Vault"));
-  }
-  return absl::FailedPreconditionError(absl::StrCat(
-      file.path, kLockedText, "MINIO_KMS_SECRET_KEY ",
-      WrappingKeyId().empty() ? "is not set" : "holds another key",
-      "; set it to the value that this store last ran with, or to change it, give that value to "
-      "'ballastd --previous-kms-secret-key'"));
+  const std::string why =
+      file.origin != kSecretKeyOrigin
+          ? "its key is wrapped by Vault"
+          : absl::StrCat("MINIO_KMS_SECRET_KEY ",
+                         WrappingKeyId().empty() ? "is not set" : "holds another key",
+                         "; set it to the value that this store last ran with, or to change it, "
+                         "give that value to 'ballastd --previous-kms-secret-key'");
+  absl::Status status =
+      absl::FailedPreconditionError(absl::StrCat(file.path, " is encrypted, and ", why));
+  status.SetPayload(kLockedPayload, absl::Cord());
+  return status;
 }
 
 bool IsLockedFileError(const absl::Status& status) {
-  return absl::IsFailedPrecondition(status) && absl::StrContains(status.message(), kLockedText);
+  return status.GetPayload(kLockedPayload).has_value();
 }
 
 namespace {
