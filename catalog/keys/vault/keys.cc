@@ -32,7 +32,7 @@ void KeepLeastDefinite(const absl::Status& next, absl::Status& kept) {
 bool IsCiphertext(absl::string_view wrapped) { return absl::StartsWith(wrapped, "vault:"); }
 
 absl::Status AsKeyError(const absl::Status& status) {
-  if (!absl::StartsWith(status.message(), config::kVault)) return status;
+  if (!IsVaultError(status)) return status;
   return absl::FailedPreconditionError(status.message());
 }
 
@@ -261,7 +261,8 @@ absl::Status Gate::Enter() {
       return absl::OkStatus();
     }
     const SteadyTime end = std::min(deadline, *busy_since_ + kSlowCall);
-    if (now >= end) return absl::UnavailableError(entry_ + ": Vault did not respond in time");
+    if (now >= end)
+      return VaultError(absl::StatusCode::kUnavailable, entry_ + ": Vault did not respond in time");
     left_.WaitFor(mu_, end - now, is_free);
   }
 }

@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -14,6 +15,8 @@
 
 namespace ballast::s3::vault {
 namespace {
+
+constexpr char kVaultErrorPayload[] = "ballast/vault";
 
 constexpr size_t kKeyNameBytesMax = 64;  // a full key ring has no space for more
 constexpr size_t kExtraKeysMax = 100;
@@ -38,7 +41,7 @@ struct EntryReader {
     return std::string(value.empty() ? otherwise : absl::StripAsciiWhitespace(value));
   }
   absl::Status Invalid(absl::string_view problem) const {
-    return absl::InvalidArgumentError(absl::StrCat(entry, ": ", problem));
+    return VaultError(absl::StatusCode::kInvalidArgument, absl::StrCat(entry, ": ", problem));
   }
   absl::StatusOr<bool> Switch(const std::string& key) const {
     if (const auto on = config::ParseSwitch(Text(key, "off"))) return *on;
@@ -119,6 +122,16 @@ Settings InvalidEntry(const EntryReader& in, const absl::Status& problem) {
 
 }  // namespace
 
+absl::Status VaultError(absl::StatusCode code, absl::string_view text) {
+  absl::Status status(code, text);
+  status.SetPayload(kVaultErrorPayload, absl::Cord());
+  return status;
+}
+
+bool IsVaultError(const absl::Status& status) {
+  return status.GetPayload(kVaultErrorPayload).has_value();
+}
+
 bool IsTransitKeyName(absl::string_view name) {
   return IsSegment(name) && name.size() <= kKeyNameBytesMax;
 }
@@ -171,7 +184,7 @@ absl::StatusOr<std::vector<Settings>> AllSettingsOf(const config::Settings& sett
                                                     const std::string& authorities) {
   std::vector<Settings> all = EntriesOf(settings, authorities);
   for (const Settings& one : all) {
-    if (!one.problem.empty()) return absl::InvalidArgumentError(one.problem);
+    if (!one.problem.empty()) return VaultError(absl::StatusCode::kInvalidArgument, one.problem);
   }
   return all;
 }

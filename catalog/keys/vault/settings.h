@@ -44,6 +44,10 @@ struct Settings {
   bool operator==(const Settings&) const = default;
 };
 
+// A failure of an entry's settings or of its Vault. `text` begins with the entry's name.
+absl::Status VaultError(absl::StatusCode code, absl::string_view text);
+bool IsVaultError(const absl::Status& status);
+
 bool IsTransitKeyName(absl::string_view name);
 
 // INVALID_ARGUMENT names the key, and quotes no value.

@@ -14,6 +14,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -76,6 +77,8 @@ size_t AppendResponse(char* data, size_t /*one*/, size_t size, void* context) {
   return size;
 }
 
+constexpr char kAppRolePayload[] = "ballast/approle-refusal";
+
 // Without TLS, a proxy would see the keys.
 bool MayUseProxy(absl::string_view url) {
   const std::optional<Url> parsed = Url::Parse(url);
@@ -103,7 +106,8 @@ absl::Status SetTrust(const Settings& settings, CurlRequest& curl) {
   }
   const std::string own = settings.ca_path.empty() ? "" : CertificatesAt(settings.ca_path);
   if (own.empty() && !settings.ca_path.empty()) {
-    return absl::UnavailableError(settings.entry + ": capath has no readable PEM certificate");
+    return VaultError(absl::StatusCode::kUnavailable,
+                      settings.entry + ": capath has no readable PEM certificate");
   }
   if (own.empty() && settings.authorities.empty()) return absl::OkStatus();
   curl.TrustCertificates(absl::StrCat(own, settings.authorities, "\n",
@@ -179,14 +183,16 @@ absl::StatusOr<Http::Response> Http::SendOn(CurlConnections& connections, const 
          curl_multi_perform(connections.handle(), &count) == CURLM_OK) {
     if (const CURLMsg* const message = curl_multi_info_read(connections.handle(), &count)) {
       if (const CURLcode code = message->data.result; code != CURLE_OK) {
-        return absl::UnavailableError(absl::StrCat(settings_.entry, ": ", TransportProblem(code)));
+        return VaultError(absl::StatusCode::kUnavailable,
+                          absl::StrCat(settings_.entry, ": ", TransportProblem(code)));
       }
       response.status = curl.http_status();
       return response;
     }
     curl_multi_poll(connections.handle(), nullptr, 0, kCancelCheckMs, nullptr);
   }
-  return absl::UnavailableError(settings_.entry + ": the request to Vault was cancelled");
+  return VaultError(absl::StatusCode::kUnavailable,
+                    settings_.entry + ": the request to Vault was cancelled");
 }
 
 // Authenticated requests: holds a token, and replaces it when Vault refuses it. Thread-safe.
@@ -244,7 +250,7 @@ SteadyTime RenewalTime(const Reply& reply, SteadyTime now) {
 }  // namespace
 
 absl::Status Session::Error(absl::StatusCode code, absl::string_view text) const {
-  return {code, absl::StrCat(settings_.entry, ": ", text)};
+  return VaultError(code, absl::StrCat(settings_.entry, ": ", text));
 }
 
 absl::StatusOr<Reply> Session::Call(const std::string& path, const std::optional<Fields>& fields) {
@@ -348,7 +354,12 @@ absl::StatusOr<Session::Token> Session::LogIn() {
       absl::StatusCode::kPermissionDenied,
       absl::StrCat("Vault refuses the login (", reply.error, "); check ",
                    approle ? "approle_id, approle_secret" : "kubernetes_role", " and auth_mount"));
+  if (approle) refusal_.status.SetPayload(kAppRolePayload, absl::Cord());
   return refusal_.status;
+}
+
+bool IsAppRoleRefusal(const absl::Status& status) {
+  return status.GetPayload(kAppRolePayload).has_value();
 }
 
 namespace {

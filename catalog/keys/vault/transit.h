@@ -16,6 +16,9 @@ namespace ballast::s3::vault {
 
 class Session;
 
+// Vault refused the login of an AppRole. It locks the role for all nodes after five refusals.
+bool IsAppRoleRefusal(const absl::Status& status);
+
 // A client of the transit engine of Vault or OpenBao. It logs in on demand, and again when its token
 // is refused. It caches no key and has no thread.
 //

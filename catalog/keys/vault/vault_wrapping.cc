@@ -198,10 +198,7 @@ absl::Status VaultCheck::Run(const Needs& needs) {
     status = NewVaultKey(vaults, *needs.new_key).status();
   const absl::MutexLock lock(&mu_);
   if (vaults != logins_.vaults) return status;
-  // Vault locks an AppRole for all nodes after five refusals.
-  const bool may_lock =
-      absl::IsPermissionDenied(status) && absl::StrContains(status.message(), "approle_");
-  logins_.refusal = may_lock ? status : absl::OkStatus();
+  logins_.refusal = s3::vault::IsAppRoleRefusal(status) ? status : absl::OkStatus();
   logins_.retry_at = RealClock().SteadyNow() + refusal_pause_;
   return status;
 }

@@ -12,8 +12,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "admin/console/console.h"
+#include "catalog/keys/vault/transit.h"
 #include "catalog/keys/vault/vault_wrapping.h"
 #include "catalog/keys/wrapped_nodes.h"
+#include "client/master/retry_loop.h"
 #include "client/public/cancellation.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
@@ -91,16 +93,13 @@ absl::Status UnlockOnce(FileSystem& fs, const std::vector<std::string>& director
   const absl::Status unlocked = vault.Unlock(keys::FindVaultOrigins(fs, directories));
   if (WantsVault(choice)) {
     auto key = vault.KeyUnder(ChosenVaultKey(choice));
-    if (!key.ok()) {
-      return {key.status().code(),
-              absl::StrCat("the sealing key needs Vault: ", key.status().message())};
-    }
+    if (!key.ok()) return client::Annotate(key.status(), "the sealing key needs Vault: ");
     security::ChooseWrappingKey(*std::move(key));
   }
   absl::Status files = security::SecurityStore::Open(fs, directories).status();
   if (!security::IsLockedFileError(files)) return absl::OkStatus();
   if (unlocked.ok()) return files;
-  return {unlocked.code(), absl::StrCat(files.message(), ": ", unlocked.message())};
+  return client::Annotate(unlocked, absl::StrCat(files.message(), ": "));
 }
 
 absl::Status AwaitVault(FileSystem& fs, const std::vector<std::string>& directories,
@@ -118,8 +117,7 @@ absl::Status AwaitVault(FileSystem& fs, const std::vector<std::string>& director
       },
       [&] { return UnlockOnce(fs, directories, options.sealing_key_wrap, vault); });
   // Not to be restarted: Vault locks an AppRole for all nodes after five refusals.
-  if (absl::IsPermissionDenied(status) && absl::StrContains(status.message(), "approle_"))
-    return InvalidArgument(status.message());
+  if (s3::vault::IsAppRoleRefusal(status)) return InvalidArgument(status.message());
   return status;
 }
 
