@@ -503,10 +503,17 @@ absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& 
   for (const v1::PartInfo* part : parts) ids.push_back(part->part_id());
   const auto stored = call.client.uploads().Complete(call.key(), id, ids, put);
   const absl::Status& status = stored.status();
-  if (ReasonOf(status) == v1::REASON_INVALID_ARGUMENT &&
-      absl::StartsWith(status.message(), "part_ids")) {
-    // A part was uploaded again since it was listed, perhaps with the same bytes.
-    return ballast::MakeError(v1::REASON_GENERATION_MISMATCH, status.message());
+  if (ReasonOf(status) == v1::REASON_INVALID_ARGUMENT) {
+    // A part may have been uploaded again since it was listed, perhaps with the same bytes.
+    ASSIGN_OR_RETURN(const StoredUpload current, LoadUpload(call, id, named));
+    const auto is_replaced = [&](const NamedPart& part) {
+      const auto found = current.parts.find(part.number);
+      return found == current.parts.end() ||
+             found->second.part_id() != upload.parts.at(part.number).part_id();
+    };
+    if (absl::c_any_of(named, is_replaced)) {
+      return ballast::MakeError(v1::REASON_GENERATION_MISMATCH, status.message());
+    }
   }
   RETURN_IF_ERROR(status);
   for (const char* name : {kTaggingName, kEncryptionName})
