@@ -173,7 +173,10 @@ class PosixFile final : public File {
   }
 
   absl::Status Sync() override {
-    return fdatasync(fd_) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "fdatasync", path_);
+    if (fdatasync(fd_) == 0) return absl::OkStatus();
+    const int error = errno;
+    const absl::Status status = ErrnoStatus(error, "fdatasync", path_);
+    return error == EINVAL ? absl::UnimplementedError(status.message()) : status;
   }
 
   void StartWriteback(uint64_t offset, uint64_t bytes) override {

@@ -39,6 +39,7 @@ class File {
   virtual absl::StatusOr<size_t> ReadAt(uint64_t offset, size_t bytes, char* out) = 0;
 
   // Makes the file's content and length durable (not its name: see SyncDir).
+  // UNIMPLEMENTED on a file system that cannot sync, such as ISO 9660.
   virtual absl::Status Sync() = 0;
 
   // Starts writing dirty pages of [offset, offset + bytes) back without waiting: a hint that makes

@@ -529,7 +529,7 @@ absl::StatusOr<bool> IsOnOtherStorage(Command& command, const std::string& path)
 absl::Status SyncExistingCopy(FileSystem& fs, const std::string& path) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kRead));
   const absl::Status synced = file->Sync();
-  if (!synced.ok() && !absl::EndsWith(synced.message(), std::strerror(EINVAL))) return synced;
+  if (!synced.ok() && !absl::IsUnimplemented(synced)) return synced;
   return fs.SyncDir(ParentPath(path));
 }
 
