@@ -256,7 +256,9 @@ absl::Status Buckets::CheckEmpty(const std::string& name) {
   return page.objects.empty()
              ? absl::OkStatus()
              : MakeError(kBucketNotEmpty,
-                         "the bucket still has objects, versions or delete markers");
+                         absl::StrCat("the bucket still has objects, versions or delete markers; "
+                                      "delete them first ('ballast bucket usage ",
+                                      name, "' counts them)"));
 }
 
 absl::Status Buckets::Delete(const std::string& name) {

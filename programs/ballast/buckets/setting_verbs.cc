@@ -489,12 +489,7 @@ class Overview {
 };
 
 absl::Status RunRemove(BucketClient& bucket) {
-  const absl::Status removed = bucket.Remove();
-  if (absl::StrContains(removed.message(), "still has objects")) {
-    client::Note(absl::StrCat("delete the bucket's contents first; 'ballast bucket usage ",
-                              bucket.name(), "' counts them"));
-  }
-  RETURN_IF_ERROR(removed);
+  RETURN_IF_ERROR(bucket.Remove());
   return client::PrintEither(bucket.command(), admin::JsonText({{"bucket", bucket.name()}}),
                              absl::StrCat("bucket ", bucket.name(), " is removed\n"));
 }

@@ -98,7 +98,7 @@ class BucketCommandTest(AdminCase):
             self.assertEqual(self.client.get_bucket_policy(Bucket="data")["Policy"], custom)
 
     def check_removal(self):
-        self.assertRegex(self.bucket("remove data", status=1), "(?s)ballast bucket usage data.*still has objects")
+        self.assertRegex(self.bucket("remove data", status=1), "still has objects.*ballast bucket usage data")
         self.bucket("remove data/key", status=2)
         self.client.delete_object(Bucket="data", Key="key")
         self.bucket("remove data")
