@@ -65,8 +65,9 @@ absl::Status CheckMember(FileSystem& fs, const std::string& directory,
   if (needed == 0) return absl::OkStatus();
   const std::string snapshots = JoinPath(directory, "log/snapshot");
   SnapshotStore store(fs, snapshots, {});
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(snapshots));
-  for (const std::string& name : names) {
+  const absl::StatusOr<std::vector<std::string>> names = fs.List(snapshots);
+  if (!names.ok()) return WithDamagedSnapshot(names.status(), directory);
+  for (const std::string& name : *names) {
     if (!absl::StartsWith(name, "manifest-") || absl::EndsWith(name, ".tmp")) continue;
     const auto manifest =
         DecodeManifest(ReadFile(fs, JoinPath(snapshots, name), kManifestBytesMax).value_or(""));
@@ -80,7 +81,8 @@ absl::Status CheckMember(FileSystem& fs, const std::string& directory,
     }
     if (intact) return absl::OkStatus();
   }
-  return absl::DataLossError(absl::StrCat(snapshots, " has no intact snapshot"));
+  return WithDamagedSnapshot(
+      absl::DataLossError(absl::StrCat(snapshots, " has no intact snapshot")), directory);
 }
 
 bool IsSalvageable(FileSystem& fs, const std::string& directory) {

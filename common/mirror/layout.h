@@ -54,4 +54,18 @@ inline std::optional<std::string> LossOf(const absl::Status& status) {
   return loss.has_value() ? std::optional(std::string(*loss)) : std::nullopt;
 }
 
+inline constexpr char kDamagedSnapshotPayload[] = "ballast/damaged-snapshot";
+
+// Says that the failure is in the snapshots of the member in `directory`, and not in its log.
+inline absl::Status WithDamagedSnapshot(absl::Status failure, const std::string& directory) {
+  failure.SetPayload(kDamagedSnapshotPayload, absl::Cord(directory));
+  return failure;
+}
+
+// That directory; none for any other status.
+inline std::optional<std::string> DamagedSnapshotOf(const absl::Status& status) {
+  const auto directory = status.GetPayload(kDamagedSnapshotPayload);
+  return directory.has_value() ? std::optional(std::string(*directory)) : std::nullopt;
+}
+
 }  // namespace ballast::mirror

@@ -335,9 +335,11 @@ bool Mirror::Verify() {
   if (checked.ok()) {
     for (const auto& [disk, problem] : failed) disks_.Drop(disk, problem);
   } else {
+    const std::optional<std::string> member = DamagedSnapshotOf(checked);
     checked = absl::DataLossError(absl::StrCat(
         "no copy of the metadata is intact; run 'ballast backup' before the store stops: ",
         checked.message()));
+    if (member.has_value()) checked = WithDamagedSnapshot(checked, *member);
   }
   verified_ = checked.ok();
   absl::MutexLock lock(&mu_);

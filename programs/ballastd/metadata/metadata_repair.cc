@@ -286,10 +286,11 @@ void MetadataRepair::OnLogFailure(const absl::Status& status) {
 absl::Status MetadataRepair::Repair() {
   const absl::Status found = mirror_->damage();
   if ((!table_damaged_ && found.ok()) || Peers("master").empty()) return absl::OkStatus();
-  if (!table_damaged_ && !absl::StrContains(found.message(), "/log/snapshot")) {
+  const std::optional<std::string> member = mirror::DamagedSnapshotOf(found);
+  if (!table_damaged_ && !member.has_value()) {
     RETURN_IF_ERROR(CheckOthers(/*caught_up=*/false));
   } else {
-    const bool controller = !table_damaged_ && absl::StrContains(found.message(), "/shardctl/log/");
+    const bool controller = !table_damaged_ && member.value_or("").ends_with("/shardctl");
     RETURN_IF_ERROR(Download(controller ? "shardctl" : "master"));
   }
   LogError("ballastd.metadata_damaged", {{"action", "restarting to take another node's copy"}});
