@@ -73,6 +73,12 @@ inline bool IsGovernanceRetention(const absl::Status& status) {
   return absl::StrContains(status.message(), "under governance retention");
 }
 
+// Of a REASON_OBJECT_NOT_FOUND: the key may have other versions.
+inline bool IsAboutVersion(const absl::Status& status) {
+  return absl::StrContains(status.message(), "no such version") ||
+         absl::StrContains(status.message(), "is a delete marker");
+}
+
 // For a read of an object whose inline value did not survive the salvage of a database.
 inline absl::Status LostContentError() {
   return absl::DataLossError(

@@ -20,6 +20,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "common/types/objects/buckets.h"
 #include "programs/ballast/output/upgrade_text.h"
 
@@ -394,9 +395,8 @@ std::string RateText(uint64_t bytes, absl::Duration took) {
 }
 
 std::string ErrorText(absl::string_view what, const absl::Status& status) {
-  const bool is_missing = ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND &&
-                          !absl::StrContains(status.message(), "no such version") &&
-                          !absl::StrContains(status.message(), "is a delete marker");
+  const bool is_missing =
+      ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND && !IsAboutVersion(status);
   std::string text = absl::StrCat("ballast: ", what, what.empty() ? "" : ": ",
                                   is_missing ? "no such object" : status.message());
   const std::string advice = Advice(status);
