@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "catalog/documents/notification_rules.h"
 #include "catalog/protocol/s3_error.h"
+#include "catalog/protocol/url.h"
 #include "gtest/gtest.h"
 #include "s3/events/delivery_round.h"
 #include "s3/events/webhook_sender.h"
@@ -97,6 +98,19 @@ TEST(WebhookOriginTest, ShowsNoSecretAndAcceptsOnlyHttp) {
        {"", "hook.test", "ftp://hook.test", "http://", "http:///path", "http://hook.test/a b",
         "http://hook.test/\n", "http://hook.test:99999"}) {
     EXPECT_FALSE(WebhookOrigin(url).ok()) << url;
+  }
+}
+
+TEST(UrlTest, OnlyTheHostThatARequestReachesCountsAsLoopback) {
+  const auto is_loopback = [](const char* text) {
+    return Url::Parse(text).value_or(Url()).IsLoopback();
+  };
+  for (const char* text : {"http://localhost", "http://127.0.0.2:9000/", "https://[::1]:9000"}) {
+    EXPECT_TRUE(is_loopback(text)) << text;
+  }
+  for (const char* text : {"http://127.0.0.1.hook.test", "http://127.0.0.1:80@hook.test",
+                           "http://localhost.hook.test", "http://[::2]", "localhost"}) {
+    EXPECT_FALSE(is_loopback(text)) << text;
   }
 }
 

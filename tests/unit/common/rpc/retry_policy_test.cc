@@ -21,6 +21,11 @@ TEST(RetryPolicyTest, TransportErrorsAndLeaderChangesAreRetried) {
   EXPECT_TRUE(IsRetryable(MakeError(v1::REASON_OVERLOADED, "full")));
 }
 
+TEST(BackoffTest, WithoutASeedThePausesAreExact) {
+  Backoff backoff(absl::Seconds(1), absl::Seconds(3));
+  for (const int seconds : {1, 2, 3, 3}) EXPECT_EQ(backoff.Next(), absl::Seconds(seconds));
+}
+
 TEST(BackoffTest, DoublesUpToItsMaximumAndIsShortenedByAtMostHalf) {
   Backoff backoff(absl::Milliseconds(20), absl::Milliseconds(100), 1);
   for (const int full : {20, 40, 80, 100, 100}) {
