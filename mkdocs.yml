@@ -256,11 +256,14 @@ nav:
           - services/master: source/services/master/README.md
           - services/chunkserver: source/services/chunkserver/README.md
           - client: source/client/README.md
-          - gateway: source/admin/README.md
+          - catalog: source/catalog/README.md
           - s3: source/s3/README.md
+          - replication: source/replication/README.md
+          - admin: source/admin/README.md
+          - importer: source/importer/README.md
+          - programs/ballast: source/programs/ballast/README.md
+          - programs/ballastd: source/programs/ballastd/README.md
           - gateway: source/gateway/README.md
-          - tools: source/programs/ballast/README.md
-          - node: source/programs/ballastd/README.md
           - console: source/console/README.md
           - bench: source/bench/README.md
           - tests: source/tests/README.md
