@@ -202,8 +202,7 @@ void Leader::SkipHandles() {
   skipping_ = true;
   ProposeAll(proposer(), std::move(skips), life_.Guard([this](const ProposedResults& results) {
     skipping_ = false;  // what was lost or refused is found again
-    const auto done = absl::c_count_if(
-        results, [](const auto& result) { return result.ok() && result->code() == 0; });
+    const auto done = absl::c_count_if(results, WasExecuted);
     if (done > 0) {
       LogWarning("master.old_metadata",
                  {{"shards", done},

@@ -28,8 +28,7 @@ void MigrationLoop::Tick() {
     proposing_ = true;
     ProposeAll(proposer_, std::move(commands), life_.Guard([this](const ProposedResults& results) {
       proposing_ = false;
-      const auto succeeded = [](const auto& result) { return result.ok() && result->code() == 0; };
-      if (absl::c_all_of(results, succeeded)) Tick();
+      if (absl::c_all_of(results, WasExecuted)) Tick();
     }));
     return;
   }

@@ -11,6 +11,7 @@
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/raft/replicated_log.h"
+#include "services/master/leader/proposed_results.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {

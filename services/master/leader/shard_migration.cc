@@ -201,7 +201,7 @@ void ShardSender::FetchCommands(
   leader_.proposer().Propose(
       std::move(command), life_.Guard([this, request, done = std::move(done)](
                                           const absl::StatusOr<mlog::Result>& result) mutable {
-        absl::Status frozen = result.ok() ? ToStatus(*result) : result.status();
+        absl::Status frozen = StatusOfProposal(result);
         // The move may have been cancelled since.
         frozen.Update(Check(ShardId(request.shard()), ConfigVersion(request.config_version())));
         done(frozen.ok() ? TakeCommands(request) : frozen);
@@ -257,17 +257,17 @@ void ShardSender::ReleaseShard(
   mlog::Command command;
   command.set_shard(id.value());
   command.mutable_release_shard()->set_version(request.config_version());
-  leader_.proposer().Propose(
-      std::move(command), life_.Guard([this, id, done = std::move(done)](
-                                          const absl::StatusOr<mlog::Result>& result) mutable {
-        const absl::Status released = result.ok() ? ToStatus(*result) : result.status();
-        if (!released.ok()) {
-          done(released);
-          return;
-        }
-        fetches_.erase(id);
-        done(v1::ReleaseShardResponse());
-      }));
+  leader_.proposer().Propose(std::move(command),
+                             life_.Guard([this, id, done = std::move(done)](
+                                             const absl::StatusOr<mlog::Result>& result) mutable {
+                               const absl::Status released = StatusOfProposal(result);
+                               if (!released.ok()) {
+                                 done(released);
+                                 return;
+                               }
+                               fetches_.erase(id);
+                               done(v1::ReleaseShardResponse());
+                             }));
 }
 
 void ShardSender::Tick() {

@@ -183,11 +183,7 @@ grpc::ServerUnaryReactor* MasterService::CloseSessions(Context* context,
     }
     ProposeAll(proposer_, std::move(commands),
                [this, answer = std::move(answer)](const ProposedResults& results) mutable {
-                 absl::Status status;
-                 for (const absl::StatusOr<mlog::Result>& result : results) {
-                   status.Update(rpcs_.WithHint(result.status()));
-                 }
-                 answer.Finish(status);
+                 answer.Finish(rpcs_.WithHint(FirstLogFailure(results)));
                });
   };
   return AsLeader(context, Check(*request), work);

@@ -273,10 +273,7 @@ grpc::ServerUnaryReactor* MasterService::AcknowledgeEvents(
   return AsLeader(context, CheckAcknowledgement(*request), [this, request](UnaryAnswer answer) {
     ProposeAll(proposer_, PlanAcknowledgement(machine_, *request),
                [this, answer = std::move(answer)](const ProposedResults& results) mutable {
-                 for (const absl::StatusOr<mlog::Result>& result : results) {
-                   if (!result.ok()) return answer.Finish(rpcs_.WithHint(result.status()));
-                 }
-                 answer.Finish(absl::OkStatus());
+                 answer.Finish(rpcs_.WithHint(FirstLogFailure(results)));
                });
   });
 }
@@ -292,7 +289,7 @@ grpc::ServerUnaryReactor* MasterService::AddEvents(Context* context,
                  absl::Status failure;
                  for (size_t i = 0; i < results.size(); ++i) {
                    failure.Update(results[i].status());
-                   if (!results[i].ok() || results[i]->code() != 0) continue;
+                   if (!WasExecuted(results[i])) continue;
                    response->mutable_added()->Add(indexes[i].begin(), indexes[i].end());
                  }
                  const bool fails = response->added().empty() && !failure.ok();

@@ -217,7 +217,7 @@ void StripeAdoption::Finish() {
              life_.Guard([this, shard](const ProposedResults& results) {
                size_t adopted = 0;
                for (const absl::StatusOr<mlog::Result>& result : results) {
-                 adopted += result.ok() && result->code() == 0 ? 1 : 0;
+                 adopted += WasExecuted(result) ? 1 : 0;
                  if (!result.ok()) round_.reset();
                }
                if (adopted == 0 && next_ == shard) next_.reset();
@@ -579,7 +579,7 @@ void ParityAdoption::LogAdoption(StrayBundle found) {
       std::move(command),
       life_.Guard([this, found = std::move(found)](const absl::StatusOr<mlog::Result>& result) {
         --search_->logging;
-        if (result.ok() && result->code() == 0) {
+        if (WasExecuted(result)) {
           ++search_->adopted;
         } else {
           FallBack(found);

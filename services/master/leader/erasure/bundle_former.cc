@@ -120,7 +120,7 @@ void BundleFormer::Propose(Attempt& attempt, mlog::Command command) {
   leader_.proposer().Propose(
       std::move(command), life_.Guard([this, &attempt](const absl::StatusOr<mlog::Result>& result) {
         --attempt.callbacks;
-        attempt.outcome.status.Update(result.ok() ? ToStatus(*result) : result.status());
+        attempt.outcome.status.Update(StatusOfProposal(result));
         if (result.ok() && result->has_allocated()) {
           attempt.first_parity = result->allocated().first_sequence();
         }

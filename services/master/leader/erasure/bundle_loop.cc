@@ -502,7 +502,7 @@ void BundleDrainer::Advance(ChunkHandle handle, const Bundle& bundle, Drain& dra
   leader_.proposer().Propose(
       std::move(command), life_.Guard([this, &drain](const absl::StatusOr<mlog::Result>& result) {
         drain.logging = false;
-        if (!result.ok() || result->code() != 0) drain.deadline = leader_.Now();
+        if (!WasExecuted(result)) drain.deadline = leader_.Now();
         wake_();
       }));
 }

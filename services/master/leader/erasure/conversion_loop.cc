@@ -284,7 +284,7 @@ void ConversionLoop::Begin(ConversionTask task) {
   leader_.proposer().Propose(
       std::move(command),
       life_.Guard([this, task = std::move(task)](const absl::StatusOr<mlog::Result>& result) {
-        const absl::Status status = result.ok() ? ToStatus(*result) : result.status();
+        const absl::Status status = StatusOfProposal(result);
         if (!status.ok()) return End(task.chunk, status);
         leader_.spares.OnConversionBegun(task.chunk.shard());
         attempts_.at(task.chunk)
@@ -315,7 +315,7 @@ void ConversionLoop::Advance(ChunkHandle chunk, Attempt& attempt) {
   attempt.logging = true;
   leader_.proposer().Propose(conversion.Command(),
                              life_.Guard([this, chunk](const absl::StatusOr<mlog::Result>& result) {
-                               End(chunk, result.ok() ? ToStatus(*result) : result.status());
+                               End(chunk, StatusOfProposal(result));
                              }));
 }
 

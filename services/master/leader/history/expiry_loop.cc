@@ -245,12 +245,8 @@ void NextRound(const std::shared_ptr<Shortening>& work) {
     return;
   }
   ProposeAll(work->proposer, std::move(commands), [work](const ProposedResults& results) {
-    for (const absl::StatusOr<mlog::Result>& result : results) {
-      if (!result.ok()) {
-        work->done(result.status());
-        return;
-      }
-    }
+    const absl::Status status = FirstLogFailure(results);
+    if (!status.ok()) return work->done(status);
     NextRound(work);
   });
 }

@@ -75,13 +75,9 @@ void HistoryLoop::End(mlog::ExpireDeleted op, absl::AnyInvocable<void(absl::Stat
     command.set_shard(shard.id().value());
     *command.mutable_expire_deleted() = op;
   });
-  if (commands.empty()) return done(absl::OkStatus());
   ProposeAll(proposer_, std::move(commands),
              [done = std::move(done)](const ProposedResults& results) mutable {
-               absl::Status status;
-               for (const absl::StatusOr<mlog::Result>& result : results)
-                 status.Update(result.status());
-               done(status);
+               done(FirstLogFailure(results));
              });
 }
 
@@ -133,9 +129,7 @@ void HistoryLoop::RunRound() {
   proposing_ = true;
   ProposeAll(proposer_, std::move(commands), life_.Guard([this](const ProposedResults& results) {
     proposing_ = false;
-    if (absl::c_all_of(results,
-                       [](const auto& result) { return result.ok() && result->code() == 0; }))
-      RunRound();
+    if (absl::c_all_of(results, WasExecuted)) RunRound();
   }));
 }
 
@@ -243,8 +237,7 @@ void ClockLoop::Observe(bool confirmed, Done done) {
   ProposeAll(proposer_, std::move(commands),
              life_.Guard([this, done = std::move(done)](const ProposedResults& results) mutable {
                proposing_ = false;
-               absl::Status status;
-               for (const auto& result : results) status.Update(result.status());
+               const absl::Status status = FirstLogFailure(results);
                if (status.ok()) {
                  for (auto& [id, position] : positions_) position.resumed = false;
                }

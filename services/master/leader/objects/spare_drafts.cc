@@ -108,7 +108,7 @@ bool SpareDrafts::Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t
   proposer_.Propose(
       std::move(command),
       life_.Guard([this, &slot, until_ms](const absl::StatusOr<mlog::Result>& result) {
-        const bool reserved = result.ok() && result->code() == 0;
+        const bool reserved = WasExecuted(result);
         slot = reserved ? Slot{DraftId(result->draft_id()), until_ms} : Slot();
         if (reserved) reserved_.insert(slot.spare);
       }));
@@ -297,9 +297,7 @@ void InheritedSpares::Purge(absl::AnyInvocable<void(absl::Status)> done) {
   }
   ProposeAll(leader_.proposer(), std::move(commands),
              [done = std::move(done)](const ProposedResults& results) mutable {
-               absl::Status status;
-               for (const auto& result : results) status.Update(result.status());
-               done(status);
+               done(FirstLogFailure(results));
              });
 }
 

@@ -353,10 +353,7 @@ void CopyDriver::ProposeLocation(const CopyEffects::Log& log) {
   ProposeAll(leader_.proposer(), std::move(commands),
              life_.Guard([this, log, copy = log.copy](const ProposedResults& results) {
                if (log.trim != ServerIndex(0)) beginning_.erase(beginning_.find(log.handle));
-               absl::Status status;
-               for (const auto& result : results) {
-                 status.Update(result.status());
-               }
+               absl::Status status = FirstLogFailure(results);
                if (status.ok()) {
                  status = ToStatus(*results.back());
                  if (ReasonOf(status) == v1::REASON_INVALID_ARGUMENT) {

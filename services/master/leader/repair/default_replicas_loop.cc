@@ -92,8 +92,7 @@ void DefaultReplicasLoop::Tick() {
   leader_.proposer().Propose(*std::move(command),
                              life_.Guard([this, keys](const absl::StatusOr<mlog::Result>& result) {
                                busy_ = false;
-                               if (!result.ok() || result->code() != 0)
-                                 return;  // retried on a later tick
+                               if (!WasExecuted(result)) return;  // retried on a later tick
                                changed_ += keys;
                                Tick();
                              }));
