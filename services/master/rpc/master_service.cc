@@ -89,7 +89,6 @@ absl::Status MasterService::CheckLeading() const {
 
 void MasterService::ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Prefetch()> plan) {
   auto then = [this, plan = std::move(plan)](UnaryAnswer behind) mutable {
-    if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
     Prefetch work = plan();
     if (!work) return behind.Finish(absl::OkStatus());
     auto run = [this, work = std::move(work), behind = std::move(behind),
@@ -100,7 +99,7 @@ void MasterService::ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Pre
     if (!run_read_ || !HasStoredTables(machine_)) return run();
     run_read_(std::move(run));
   };
-  rpcs_.BehindBarrier(std::move(answer), std::move(then));
+  LeadBehindBarrier(std::move(answer), std::move(then));
 }
 
 void MasterService::RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,

@@ -189,6 +189,9 @@ class MasterService final : public v1::Master::CallbackService {
   // The same for a read of one key, whose records plan(std::vector<Prefetch>&) names.
   template <typename Plan, typename Read>
   Reactor* ReadKeyAsLeader(Context* context, const absl::Status& checked, Plan plan, Read read);
+  // Runs then(UnaryAnswer) behind a read barrier, if this node still leads.
+  template <typename Then>
+  void LeadBehindBarrier(UnaryAnswer answer, Then then);
   template <typename Read>
   void ReadBehindBarrier(UnaryAnswer answer, Read read);
   // Behind a read barrier, runs the Prefetch that plan() returns, unless it is null: on a reader thread if the records

@@ -44,13 +44,22 @@ grpc::ServerUnaryReactor* MasterService::AskLeader(Context* context, const absl:
                   [ask = std::move(ask)](UnaryAnswer answer) mutable { answer.Finish(ask()); });
 }
 
+template <typename Then>
+void MasterService::LeadBehindBarrier(UnaryAnswer answer, Then then) {
+  rpcs_.BehindBarrier(std::move(answer),
+                      [this, then = std::move(then)](UnaryAnswer behind) mutable {
+                        if (const absl::Status leading = CheckLeading(); !leading.ok()) {
+                          return behind.Finish(leading);
+                        }
+                        then(std::move(behind));
+                      });
+}
+
 template <typename Read>
 void MasterService::ReadBehindBarrier(UnaryAnswer answer, Read read) {
-  rpcs_.BehindBarrier(std::move(answer),
-                      [this, read = std::move(read)](UnaryAnswer behind) mutable {
-                        const absl::Status leading = CheckLeading();
-                        behind.Finish(leading.ok() ? read() : leading);
-                      });
+  LeadBehindBarrier(std::move(answer), [read = std::move(read)](UnaryAnswer behind) mutable {
+    behind.Finish(read());
+  });
 }
 
 template <typename Read>
@@ -77,8 +86,7 @@ grpc::ServerUnaryReactor* MasterService::ReadKeyAsLeader(Context* context,
                                                          const absl::Status& checked, Plan plan,
                                                          Read read) {
   return AsLeader(context, checked, [this, plan, read](UnaryAnswer answer) {
-    rpcs_.BehindBarrier(std::move(answer), [this, plan, read](UnaryAnswer behind) {
-      if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
+    LeadBehindBarrier(std::move(answer), [this, plan, read](UnaryAnswer behind) {
       std::vector<Prefetch> loads;
       plan(loads);
       AfterPrefetch(std::move(loads), std::move(behind),

@@ -25,6 +25,12 @@ constexpr uint32_t kMovesShownMax = 1000;
 constexpr uint32_t kChunksExplainedMax = 64;
 constexpr uint32_t kCopiesShownMax = 1000;
 
+auto FinishWithHint(const LogRpcs& rpcs, UnaryAnswer answer) {
+  return [&rpcs, answer = std::move(answer)](const absl::Status& status) mutable {
+    answer.Finish(rpcs.WithHint(status));
+  };
+}
+
 absl::Status CheckMovesShown(uint32_t shown) {
   return shown <= kMovesShownMax ? absl::OkStatus()
                                  : InvalidArgument("moves_shown is at most 1000");
@@ -113,26 +119,23 @@ MasterService::Reactor* MasterService::Explain(Context* context, const v1::Expla
                                                v1::ExplainResponse* response) {
   const auto read = [this, request, response]() -> absl::Status {
     if (request->what_case() == v1::ExplainRequest::kServerId) {
-      const auto explained = leader().report.ExplainServer(request->server_id());
-      if (explained.ok()) *response = *explained;
-      return explained.status();
+      ASSIGN_OR_RETURN(*response, leader().report.ExplainServer(request->server_id()));
+      return absl::OkStatus();
     }
     if (request->what_case() == v1::ExplainRequest::kShard) {
-      const auto shard = machine_.Serving(ShardId(request->shard()));
-      if (!shard.ok()) return shard.status();
+      ASSIGN_OR_RETURN(const Shard* shard, machine_.Serving(ShardId(request->shard())));
       v1::ShardExplanation& explained = *response->mutable_shard();
       explained.set_shard(request->shard());
       explained.set_serving_group(machine_.group().value());
-      explained.set_since_version((*shard)->acquired_version().value());
-      explained.set_object_count((*shard)->objects().size());
-      explained.set_chunk_count((*shard)->chunks().chunk_count());
+      explained.set_since_version(shard->acquired_version().value());
+      explained.set_object_count(shard->objects().size());
+      explained.set_chunk_count(shard->chunks().chunk_count());
       return absl::OkStatus();
     }
     std::vector<uint64_t> handles = {request->handle()};
     if (request->what_case() == v1::ExplainRequest::kKey) {
-      const auto object = machine_.FindObject(request->key());
-      if (!object.ok()) return object.status();
-      FillInfo(**object, *response->mutable_object());
+      ASSIGN_OR_RETURN(const ObjectRecord* object, machine_.FindObject(request->key()));
+      FillInfo(*object, *response->mutable_object());
       v1::GetChunksRequest page;
       page.set_key(request->key());
       page.set_generation(response->object().generation());
@@ -141,16 +144,13 @@ MasterService::Reactor* MasterService::Explain(Context* context, const v1::Expla
       page.set_with_content(true);
       v1::GetChunksResponse chunks;
       if (response->object().chunk_count() > 0) {
-        const absl::Status read = ReadChunks(machine_, view_, page, chunks);
-        if (!read.ok()) return read;
+        RETURN_IF_ERROR(ReadChunks(machine_, view_, page, chunks));
       }
       handles.clear();
       for (const v1::ChunkInfo& chunk : chunks.chunks()) handles.push_back(chunk.handle());
     }
     for (const uint64_t handle : handles) {
-      auto explained = leader().report.ExplainChunk(ChunkHandle(handle));
-      if (!explained.ok()) return explained.status();
-      *response->add_chunks() = *std::move(explained);
+      ASSIGN_OR_RETURN(*response->add_chunks(), leader().report.ExplainChunk(ChunkHandle(handle)));
     }
     return absl::OkStatus();
   };
@@ -180,8 +180,7 @@ MasterService::Reactor* MasterService::Fsck(Context* context, const v1::FsckRequ
       };
     };
     if (request->deep()) return leader().fsck.DeepPage(after, respond(std::move(answer)));
-    rpcs_.BehindBarrier(std::move(answer), [this, after, respond](UnaryAnswer behind) {
-      if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
+    LeadBehindBarrier(std::move(answer), [this, after, respond](UnaryAnswer behind) {
       leader().fsck.NameObjects(leader().fsck.Page(after), respond(std::move(behind)));
     });
   });
@@ -192,10 +191,7 @@ MasterService::Reactor* MasterService::PurgeQuarantined(Context* context,
                                                         v1::PurgeQuarantinedResponse*) {
   if (request->interrupted_writes()) {
     return AsLeader(context, absl::OkStatus(), [this](UnaryAnswer answer) {
-      leader().inherited_spares.Purge(
-          [this, answer = std::move(answer)](const absl::Status& status) mutable {
-            answer.Finish(rpcs_.WithHint(status));
-          });
+      leader().inherited_spares.Purge(FinishWithHint(rpcs_, std::move(answer)));
     });
   }
   return ReadAsLeader(context, absl::OkStatus(), [this, request] {
@@ -207,14 +203,11 @@ MasterService::Reactor* MasterService::FreeDoomed(Context* context,
                                                   const v1::FreeDoomedRequest* request,
                                                   v1::FreeDoomedResponse* response) {
   if (request->has_retained_age_ms()) {
-    return AsLeader(context, ValidatePrefix(request->retained_bucket()),
-                    [this, request](UnaryAnswer answer) {
-                      leader().history.EndRetained(
-                          request->retained_age_ms(), request->retained_bucket(),
-                          [this, answer = std::move(answer)](const absl::Status& ended) mutable {
-                            answer.Finish(rpcs_.WithHint(ended));
-                          });
-                    });
+    return AsLeader(
+        context, ValidatePrefix(request->retained_bucket()), [this, request](UnaryAnswer answer) {
+          leader().history.EndRetained(request->retained_age_ms(), request->retained_bucket(),
+                                       FinishWithHint(rpcs_, std::move(answer)));
+        });
   }
   return AsLeader(context, absl::OkStatus(), [this, response](UnaryAnswer answer) {
     response->set_chunks(machine_.SumDoomed().handles);
@@ -227,10 +220,7 @@ MasterService::Reactor* MasterService::FreeDoomed(Context* context,
                  [this, answer = std::move(answer)](absl::Status status) mutable {
                    if (status.ok()) status = CheckLeading();
                    if (!status.ok()) return answer.Finish(rpcs_.WithHint(status));
-                   leader().history.EndAll(
-                       [this, answer = std::move(answer)](const absl::Status& ended) mutable {
-                         answer.Finish(rpcs_.WithHint(ended));
-                       });
+                   leader().history.EndAll(FinishWithHint(rpcs_, std::move(answer)));
                  });
   });
 }
@@ -248,10 +238,7 @@ MasterService::Reactor* MasterService::GetGroupClock(Context* context,
 MasterService::Reactor* MasterService::ConfirmGroupClock(
     Context* context, const v1::ConfirmGroupClockRequest* request, v1::ConfirmGroupClockResponse*) {
   return AsLeader(context, absl::OkStatus(), [this, request](UnaryAnswer answer) {
-    leader().wall_clock.Confirm(
-        request->unix_ms(), [this, answer = std::move(answer)](const absl::Status& status) mutable {
-          answer.Finish(rpcs_.WithHint(status));
-        });
+    leader().wall_clock.Confirm(request->unix_ms(), FinishWithHint(rpcs_, std::move(answer)));
   });
 }
 
@@ -307,15 +294,8 @@ MasterService::Reactor* MasterService::MoveReplicas(Context* context,
   return AsLeader(context, Check(*request), [this, request, response](UnaryAnswer answer) mutable {
     // Behind a barrier, so that a leader that was deposed unknowingly denies no replica's
     // existence.
-    rpcs_.BehindBarrier(std::move(answer), [this, request, response](UnaryAnswer behind) mutable {
-      if (const absl::Status leading = CheckLeading(); !leading.ok()) {
-        behind.Finish(leading);
-        return;
-      }
-      RunMoves(leader().copies, *request, *response,
-               [this, answer = std::move(behind)](const absl::Status& status) mutable {
-                 answer.Finish(rpcs_.WithHint(status));
-               });
+    LeadBehindBarrier(std::move(answer), [this, request, response](UnaryAnswer behind) mutable {
+      RunMoves(leader().copies, *request, *response, FinishWithHint(rpcs_, std::move(behind)));
     });
   });
 }

@@ -155,13 +155,11 @@ grpc::ServerUnaryReactor* MasterService::GetHistory(Context* context,
                                                     v1::GetHistoryResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckSettingsKnown());
-  return AsLeader(context, checked, [this, request, response](UnaryAnswer answer) {
-    ReadBehindBarrier(std::move(answer), [this, request, response] {
-      const CommandContext now = ContextNow();
-      ReadHistory(machine_, *request, now.wall_unix_ms, now.grace_ms, *response);
-      response->set_shards(ListedShards(machine_));
-      return absl::OkStatus();
-    });
+  return ReadAsLeader(context, checked, [this, request, response] {
+    const CommandContext now = ContextNow();
+    ReadHistory(machine_, *request, now.wall_unix_ms, now.grace_ms, *response);
+    response->set_shards(ListedShards(machine_));
+    return absl::OkStatus();
   });
 }
 
