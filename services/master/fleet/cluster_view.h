@@ -52,8 +52,6 @@ struct ServerView {
   friend bool operator==(const ServerView&, const ServerView&) = default;
 };
 
-using ::ballast::SpreadLimit;
-
 // All registered servers at one moment: an immutable value, the input of planners. Copies share it.
 class ClusterView {
  public:

@@ -22,9 +22,6 @@
 
 namespace ballast::master {
 
-using ::ballast::ChooseProfile;
-using ::ballast::FailureDomains;
-
 // How each object is to be stored: the protection settings, applied to the disks. An immutable value.
 class ProtectionPolicy {
  public:

@@ -12,16 +12,6 @@ namespace ballast::master {
 absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
                                                         PlacementView& view,
                                                         const v1::BeginWriteRequest& request,
-                                                        v1::master_log::Command& command) {
-  v1::BeginWriteRequest replicated = request;
-  replicated.clear_with_stripes();
-  StripePlacements none;
-  return PlaceFirstChunks(machine, view, replicated, command, none);
-}
-
-absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
-                                                        PlacementView& view,
-                                                        const v1::BeginWriteRequest& request,
                                                         v1::master_log::Command& command,
                                                         StripePlacements& stripes) {
   FollowBucket(view.policy(), command);

@@ -40,14 +40,6 @@ PlacementRequest ToPlacement(const Request& request, uint32_t wanted, uint32_t r
   return placement;
 }
 
-// Chains for the first chunks of a write that is about to begin as `command` says; empty ones if
-// the request wants no placement. A part gets the replicas of its upload in `command`. Its shard is
-// served. Fails like PlacementView::PlaceChunks.
-absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
-                                                        PlacementView& view,
-                                                        const v1::BeginWriteRequest& request,
-                                                        v1::master_log::Command& command);
-
 // Servers for the fragments of the first chunks of a request, which may be fewer than all.
 struct StripePlacements {
   ErasureProfile profile;
@@ -58,7 +50,10 @@ struct StripePlacements {
   }
 };
 
-// The same, and stripes if the request and the policy allow them. `command` then asks for their handles.
+// Chains for the first chunks of a write that is about to begin as `command` says; empty ones if
+// the request wants no placement. A part gets the replicas of its upload in `command`. Its shard is
+// served. Fails like PlacementView::PlaceChunks.
+// Also stripes, if the request and the policy allow them. `command` then asks for their handles.
 absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
                                                         PlacementView& view,
                                                         const v1::BeginWriteRequest& request,

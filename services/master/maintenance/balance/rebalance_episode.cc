@@ -178,7 +178,6 @@ void MoveChooser::SetGoal(const BalanceGoal& goal) {
       by_left_.emplace(-targets_.back().left, targets_.size() - 1);
     }
   }
-  to_gain_ = targets_.size();
 }
 
 bool MoveChooser::MayMove(const ChunkStatus& chunk, const ReplicaStatus& replica) const {
@@ -302,8 +301,6 @@ std::optional<PlannedMove> MoveChooser::Choose(const ChunkStatus& chunk, uint8_t
   target.left -= length;
   if (target.left > 0) {
     by_left_.emplace(-target.left, *found);
-  } else {
-    --to_gain_;
   }
   --moves_left_;
   return PlannedMove{chunk.handle, from->server,
@@ -343,23 +340,14 @@ bool MoveChooser::EndPass() {
 std::vector<BlockedBytes> MoveChooser::Blocked() const {
   std::vector<BlockedBytes> blocked;
   for (const Source& source : sources_) {
-    if (source.left <= 0 || to_gain_ == 0 || moves_left_ == 0) {
+    if (source.left <= 0 || by_left_.empty() || moves_left_ == 0) {
       continue;
     }
-    uint64_t held = 0;
-    for (const uint64_t bytes : source.bytes_by_heat) {
-      held += bytes;
-    }
+    const uint64_t held = absl::c_accumulate(source.bytes_by_heat, uint64_t{0});
     blocked.push_back(
         {source.server, static_cast<uint64_t>(source.left), held < source.shed_bytes});
   }
   return blocked;
-}
-
-void SortByHeat(std::vector<PlannedMove>& moves) {
-  std::sort(moves.begin(), moves.end(), [](const PlannedMove& a, const PlannedMove& b) {
-    return a.heat != b.heat ? a.heat < b.heat : a.handle < b.handle;
-  });
 }
 
 }  // namespace ballast::master

@@ -61,7 +61,7 @@ class MoveChooser {
               bool shared = false);
 
   // True if there is nothing to choose (any more).
-  bool done() const { return to_shed_ == 0 || to_gain_ == 0 || moves_left_ == 0; }
+  bool done() const { return to_shed_ == 0 || by_left_.empty() || moves_left_ == 0; }
 
   void Survey(const ChunkStatus& chunk, uint8_t heat);
   void EndSurvey();
@@ -117,52 +117,9 @@ class MoveChooser {
   std::vector<Target> targets_;
   std::set<std::pair<int64_t, size_t>> by_left_;  // targets with something left: (-left, index)
   size_t to_shed_ = 0;                            // sources with bytes left
-  size_t to_gain_ = 0;                            // targets likewise
   int heat_max_ = -1;                             // the highest of the sources with bytes left
   uint64_t targets_tried_ = 0;
 };
-
-// Goal and moves in one go, for tests, tools and small clusters. `for_each_chunk(fn)` calls
-// fn(const ChunkStatus&, uint8_t heat) for every chunk.
-struct RebalancePlan {
-  BalanceGoal goal;
-  std::vector<PlannedMove> moves;  // coldest first
-  std::vector<BlockedBytes> blocked;
-};
-template <typename ForEachChunk>
-RebalancePlan PlanRebalance(const ClusterView& view, const BalanceLimits& limits, size_t moves_max,
-                            ForEachChunk&& for_each_chunk, bool shared = false);
-
-// Coldest first, then by handle.
-void SortByHeat(std::vector<PlannedMove>& moves);
-
-template <typename ForEachChunk>
-RebalancePlan PlanRebalance(const ClusterView& view, const BalanceLimits& limits, size_t moves_max,
-                            ForEachChunk&& for_each_chunk, bool shared) {
-  RebalancePlan plan;
-  plan.goal = PlanBalanceGoal(view, limits);
-  if (!plan.goal.triggered) {
-    return plan;
-  }
-  MoveChooser chooser(view, plan.goal, moves_max, shared);
-  for_each_chunk([&](const ChunkStatus& chunk, uint8_t heat) { chooser.Survey(chunk, heat); });
-  chooser.EndSurvey();
-  std::set<ChunkHandle> chosen;
-  do {
-    for_each_chunk([&](const ChunkStatus& chunk, uint8_t heat) {
-      if (chosen.contains(chunk.handle)) {
-        return;
-      }
-      if (const std::optional<PlannedMove> move = chooser.Choose(chunk, heat)) {
-        plan.moves.push_back(*move);
-        chosen.insert(chunk.handle);
-      }
-    });
-  } while (chooser.EndPass());
-  SortByHeat(plan.moves);
-  plan.blocked = chooser.Blocked();
-  return plan;
-}
 
 // False if the server at `position` of `view` has the chunk, or if moving `from` there would leave
 // the chunk in fewer zones, or a fragment too close to its siblings.

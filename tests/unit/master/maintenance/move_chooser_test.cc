@@ -9,6 +9,7 @@
 #include "services/master/metadata/chunks/heat.h"
 #include "tests/harness/scaled.h"
 #include "tests/unit/master/maintenance/planner_cluster.h"
+#include "tests/unit/master/maintenance/rebalance_plan.h"
 
 namespace ballast::master {
 namespace {
