@@ -35,12 +35,10 @@ void CollectServers(Leader& leader, metrics::Samples& samples) {
     ++servers[leader.fleet.liveness.state(ServerIndex(server.server_index()))];
     draining += server.state() == v1::SERVER_STATE_DRAINING;
   }
-  for (const auto& [state, name] : {std::pair(LivenessState::kAlive, "alive"),
-                                    {LivenessState::kSuspect, "suspect"},
-                                    {LivenessState::kDead, "dead"},
-                                    {LivenessState::kUnknown, "unknown"}}) {
+  for (const LivenessState state : {LivenessState::kAlive, LivenessState::kSuspect,
+                                    LivenessState::kDead, LivenessState::kUnknown}) {
     samples.Gauge("ballast_master_servers", "Chunk servers that are not removed, by liveness.",
-                  servers[state], {{"state", name}});
+                  servers[state], {{"state", std::string(LivenessName(state))}});
   }
   samples.Gauge("ballast_master_draining_servers", "Chunk servers that are being drained.",
                 draining);

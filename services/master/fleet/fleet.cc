@@ -108,16 +108,15 @@ bool Fleet::IsSettled(ShardId shard) {
 }
 
 uint32_t Fleet::CountUnsettled() {
-  const std::vector<ShardId>& shards = catalog_.owned_shards();
-  return static_cast<uint32_t>(std::count_if(shards.begin(), shards.end(),
-                                             [this](ShardId shard) { return !IsSettled(shard); }));
+  return static_cast<uint32_t>(absl::c_count_if(
+      catalog_.owned_shards(), [this](ShardId shard) { return !IsSettled(shard); }));
 }
 
 // --- for planners --------------------------------------------------------------------------------
 
 const ClusterView& Fleet::Servers() {
   const uint64_t changes = changes_ + liveness.transition_count();
-  if (!view_.has_value() || std::exchange(view_changes_, changes) != changes) {
+  if (!view_.has_value() || view_changes_ != changes) {
     view_ = MakeView();
     view_changes_ = changes;
   }
@@ -263,10 +262,9 @@ std::vector<PlacementCandidate> Fleet::Candidates(const std::vector<std::string>
         liveness.state(index) != LivenessState::kAlive) {
       continue;
     }
-    candidates.push_back(
-        {index, server.zone(), FreeBytes(index),
-         std::find(avoid_ids.begin(), avoid_ids.end(), server.server_id()) != avoid_ids.end(),
-         report->capacity_bytes, IsOnAny(server, machines), DomainOf(server)});
+    candidates.push_back({index, server.zone(), FreeBytes(index),
+                          absl::c_linear_search(avoid_ids, server.server_id()),
+                          report->capacity_bytes, IsOnAny(server, machines), DomainOf(server)});
   }
   return candidates;
 }

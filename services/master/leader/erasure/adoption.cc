@@ -312,8 +312,7 @@ bool ParityAdoption::Holds(const ChunkStatus& chunk) {
     return true;
   }
   if (chunk.length_bytes > kBundlePieceBytesMax || !Awaits(chunk.handle.shard())) return false;
-  const ChunkTable& table = *leader_.catalog().chunks(chunk.handle.shard());
-  const std::optional<Bundle> bundle = table.bundles().Of(chunk.handle.sequence());
+  const std::optional<Bundle> bundle = leader_.bundles.Find(chunk.handle);
   if (!bundle.has_value()) return !chunk.stripe.has_value();
   // A bundle that still has parity was not dissolved after the backup.
   for (uint32_t i = bundle->profile.data; i < bundle->piece_count(); ++i) {

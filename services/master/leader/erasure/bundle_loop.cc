@@ -107,8 +107,7 @@ void BundleLoop::OnReport() {
 }
 
 void BundleLoop::Recode(ChunkHandle piece) {
-  const ChunkTable* const table = leader_.catalog().chunks(piece.shard());
-  const auto bundle = table == nullptr ? std::nullopt : table->bundles().Of(piece.sequence());
+  const std::optional<Bundle> bundle = Find(piece);
   if (!bundle.has_value() || bundle->draining) return;
   const ChunkHandle handle(piece.shard(), bundle->first_parity);
   if (!planner_.drains.Contains(handle))
@@ -133,8 +132,7 @@ void BundleLoop::StepDrains() {
     last_error_ = "small objects that leave a bundle lack replicas";
   }
   for (const ChunkHandle bundle : given_up.lost) {
-    planner_.ForgetBundle(
-        bundle.shard(), *leader_.catalog().chunks(bundle.shard())->bundles().Of(bundle.sequence()));
+    planner_.ForgetBundle(bundle.shard(), *Find(bundle));
   }
 }
 
@@ -195,6 +193,11 @@ BundleLoop::Conditions BundleLoop::Survey() const {
   conditions.may_grow |= available > capacity / kFreeForCostlierOneIn;
   conditions.lacks_disks = disks < leader_.conversions.policy().ProfileOfBucket("").fragments();
   return conditions;
+}
+
+std::optional<Bundle> BundleLoop::Find(ChunkHandle piece) const {
+  const ChunkTable* const table = leader_.catalog().chunks(piece.shard());
+  return table == nullptr ? std::nullopt : table->bundles().Of(piece.sequence());
 }
 
 bool BundleLoop::MayChange(ShardId shard) const {
@@ -380,11 +383,6 @@ namespace {
 constexpr absl::Duration kBundleDrainTimeout = absl::Minutes(1);
 constexpr size_t kLostBundlesPerTick = 16;
 
-std::optional<Bundle> FindDrainedBundle(Leader& leader, ChunkHandle handle) {
-  const ChunkTable* const table = leader.catalog().chunks(handle.shard());
-  return table == nullptr ? std::nullopt : table->bundles().Of(handle.sequence());
-}
-
 bool IsLostMember(const ChunkStatus& piece) {
   return piece.stripe->is_member() && piece.present() == 0 && !piece.rebuildable();
 }
@@ -408,7 +406,7 @@ bool ReplicasAreSpread(const ClusterView& view, const ChunkStatus& member, uint3
 }  // namespace
 
 void BundleDrainer::Begin(ChunkHandle handle) {
-  const std::optional<Bundle> bundle = FindDrainedBundle(leader_, handle);
+  const std::optional<Bundle> bundle = leader_.bundles.Find(handle);
   if (!bundle.has_value() || drains_.contains(handle)) return;
   Drain begun{leader_.Now() + kBundleDrainTimeout, FreshChecks(leader_.commands.ledger.last_id())};
   Drain& drain = drains_.emplace(handle, std::move(begun)).first->second;
@@ -423,7 +421,7 @@ void BundleDrainer::Begin(ChunkHandle handle) {
 
 FreshChecks* BundleDrainer::FindChecks(ChunkHandle member) {
   if (drains_.empty()) return nullptr;
-  const std::optional<Bundle> bundle = FindDrainedBundle(leader_, member);
+  const std::optional<Bundle> bundle = leader_.bundles.Find(member);
   if (!bundle.has_value()) return nullptr;
   const auto drain = drains_.find(ChunkHandle(member.shard(), bundle->first_parity));
   return drain == drains_.end() ? nullptr : &drain->second.checks;
@@ -447,7 +445,7 @@ BundleDrainer::GivenUp BundleDrainer::Step() {
     const auto current = it++;
     auto& [handle, drain] = *current;
     if (drain.logging) continue;
-    const std::optional<Bundle> bundle = FindDrainedBundle(leader_, handle);
+    const std::optional<Bundle> bundle = leader_.bundles.Find(handle);
     if (bundle.has_value() && leader_.Now() < drain.deadline) {
       Advance(handle, *bundle, drain);
       continue;
@@ -463,7 +461,7 @@ BundleDrainer::GivenUp BundleDrainer::Step() {
 }
 
 bool BundleDrainer::HasLostMember(ChunkHandle handle) const {
-  const std::optional<Bundle> bundle = FindDrainedBundle(leader_, handle);
+  const std::optional<Bundle> bundle = leader_.bundles.Find(handle);
   return bundle.has_value() && std::ranges::any_of(bundle->members, [&](uint64_t member) {
            return IsLostMember(*leader_.fleet.FindChunk(ChunkHandle(handle.shard(), member)));
          });

@@ -114,6 +114,8 @@ class BundleLoop {
   uint64_t ReclaimableBytes() const { return reclaimable_bytes_; }
   // Also work that is held up.
   bool HasWork() const { return !finder_.idle() || !planner_.idle(); }
+  // None if the chunk is in no bundle, or its shard is not maintained here.
+  std::optional<Bundle> Find(ChunkHandle piece) const;
   bool has_bundles() const { return has_bundles_; }
   // Hides from writers the space that draining needs on disks with a configured capacity.
   void KeepWorkingSpace(std::vector<PlacementCandidate>& candidates) const;

@@ -77,7 +77,7 @@ void ConversionLoop::Tick() {
   }
   const bool has_work = !planner_.idle() || !queue_.empty() || !attempts_.empty() ||
                         !to_retry_.empty() || !to_recode_.empty();
-  failing_.Prune([&](ChunkHandle chunk) { return has_work && TableOf(chunk) != nullptr; });
+  failing_.Prune([&](ChunkHandle chunk) { return has_work && FindRecord(chunk).has_value(); });
   BeginRecodes();
   Step();
   ReleaseAbandoned();
@@ -108,8 +108,8 @@ void ConversionLoop::OnSessionEnded(ServerIndex server) {
 }
 
 void ConversionLoop::Recode(ChunkHandle chunk) {
-  const ChunkTable* const table = TableOf(chunk);
-  const auto stripe = table == nullptr ? std::nullopt : table->GetChunk(chunk.sequence())->stripe();
+  const std::optional<ChunkRecord> record = FindRecord(chunk);
+  const auto stripe = record.has_value() ? record->stripe() : std::nullopt;
   if (!stripe.has_value() || !stripe->profile.coded() || to_recode_.size() >= kRecodesMax) return;
   if (to_recode_.try_emplace(chunk, stripe->first).second) {
     LogError("master.wrong_parity", {{"chunk", chunk.ToString()}});
@@ -163,9 +163,9 @@ size_t ConversionLoop::AttemptsMax() const {
   return std::clamp<size_t>(policy().disks() / 2, 3, 64);
 }
 
-const ChunkTable* ConversionLoop::TableOf(ChunkHandle chunk) const {
+std::optional<ChunkRecord> ConversionLoop::FindRecord(ChunkHandle chunk) const {
   const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
-  return table != nullptr && table->GetChunk(chunk.sequence()).has_value() ? table : nullptr;
+  return table == nullptr ? std::nullopt : table->GetChunk(chunk.sequence());
 }
 
 // This is repair, so it does not wait for other repairs, which may be failing because of the same parity.
@@ -173,8 +173,7 @@ void ConversionLoop::BeginRecodes() {
   if (leader_.Now() < recode_at_) return;
   for (auto it = to_recode_.begin(); it != to_recode_.end() && attempts_.size() < AttemptsMax();) {
     const auto [chunk, first_fragment] = *it;
-    const ChunkTable* const table = TableOf(chunk);
-    const auto record = table == nullptr ? std::nullopt : table->GetChunk(chunk.sequence());
+    const std::optional<ChunkRecord> record = FindRecord(chunk);
     if (!record.has_value() || record->stripe().value_or(StripeLayout()).first != first_fragment) {
       it = to_recode_.erase(it);
       continue;
@@ -182,7 +181,7 @@ void ConversionLoop::BeginRecodes() {
     ++it;
     if (attempts_.contains(chunk) || failing_.IsPaused(chunk, leader_.Now())) continue;
     recode_at_ = leader_.Now() + leader_.fleet.liveness.limits().interval;
-    auto task = Plan({chunk, record->stripe()->profile, record->wanted_replicas()}, *table);
+    auto task = Plan({chunk, record->stripe()->profile, record->wanted_replicas()}, *record);
     if (!task.ok()) continue;
     task->urgent = true;
     Begin(*std::move(task));
@@ -194,8 +193,7 @@ void ConversionLoop::BeginSome() {
   while (!queue_.empty() && !blocked_ && attempts_.size() < AttemptsMax()) {
     const MisstoredChunk chunk = queue_.front();
     queue_.pop_front();
-    const ChunkTable* const table = TableOf(chunk.handle);
-    const auto record = table == nullptr ? std::nullopt : table->GetChunk(chunk.handle.sequence());
+    const std::optional<ChunkRecord> record = FindRecord(chunk.handle);
     if (!record.has_value() || record->wanted_replicas() != chunk.wanted_replicas ||
         record->stripe().value_or(StripeLayout()).profile == chunk.profile) {
       continue;
@@ -208,7 +206,7 @@ void ConversionLoop::BeginSome() {
       to_retry_.insert(chunk.handle.shard());
       continue;
     }
-    absl::StatusOr<ConversionTask> task = Plan(chunk, *table);
+    absl::StatusOr<ConversionTask> task = Plan(chunk, *record);
     if (task.ok()) {
       Begin(*std::move(task));
       continue;
@@ -226,13 +224,12 @@ void ConversionLoop::BeginSome() {
 }
 
 absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
-                                                    const ChunkTable& table) {
+                                                    const ChunkRecord& record) {
   Fleet& fleet = leader_.fleet;
   if (!fleet.IsSettled(chunk.handle.shard()) ||
       fleet.replicas.HasChunksAbove(chunk.handle.shard())) {
     return absl::UnavailableError("not all servers have reported yet, or the metadata may be old");
   }
-  const ChunkRecord record = *table.GetChunk(chunk.handle.sequence());
   const StripeLayout old = record.stripe().value_or(StripeLayout());
   const uint32_t readable = CountReadableFragments(leader_.DescribeStripe(chunk.handle));
   if (readable < old.profile.data) return absl::UnavailableError("a chunk cannot be read now");
@@ -294,7 +291,7 @@ void ConversionLoop::Begin(ConversionTask task) {
 }
 
 void ConversionLoop::Advance(ChunkHandle chunk, Attempt& attempt) {
-  if (TableOf(chunk) == nullptr || attempt.policy_changes != policy_changes_) {
+  if (!FindRecord(chunk).has_value() || attempt.policy_changes != policy_changes_) {
     to_retry_.insert(chunk.shard());
     attempts_.erase(chunk);
     return;

@@ -101,14 +101,14 @@ class ConversionLoop {
   void Find();
   void BeginRecodes();
   void BeginSome();
-  absl::StatusOr<ConversionTask> Plan(const MisstoredChunk& chunk, const ChunkTable& table);
+  absl::StatusOr<ConversionTask> Plan(const MisstoredChunk& chunk, const ChunkRecord& record);
   void Begin(ConversionTask task);
   void Advance(ChunkHandle chunk, Attempt& attempt);
   uint64_t Send(const Conversion& conversion, const Conversion::Order& order);
   void End(ChunkHandle chunk, const absl::Status& status);
   void ReleaseAbandoned();
-  // Null if the chunk is gone, or its shard is not maintained here.
-  const ChunkTable* TableOf(ChunkHandle chunk) const;
+  // None if the chunk is gone, or its shard is not maintained here.
+  std::optional<ChunkRecord> FindRecord(ChunkHandle chunk) const;
   size_t AttemptsMax() const;
 
   Leader& leader_;

@@ -24,6 +24,14 @@ void PromiseIfAccepted(Fleet& fleet, const std::vector<ServerIndex>& servers, ui
   for (const ServerIndex server : servers) fleet.Promise(server, bytes, now);
 }
 
+Placement PlacementOn(const Fleet& fleet, const std::vector<ServerIndex>& servers) {
+  Placement placement;
+  for (const ServerIndex server : servers) {
+    placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
+  }
+  return placement;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementRequest& request) {
@@ -66,11 +74,8 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
   }
   std::vector<Placement> placements;
   for (const std::vector<ServerIndex>& chain : *chains) {
-    Placement& placement = placements.emplace_back();
     if (!request.is_fallback) PromiseIfAccepted(fleet, chain, request.chunk_bytes, Now());
-    for (ServerIndex server : chain) {
-      placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
-    }
+    placements.push_back(PlacementOn(fleet, chain));
   }
   return placements;
 }
@@ -88,11 +93,8 @@ std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
   std::vector<Placement> placements;
   for (const std::vector<ServerIndex>& stripe :
        PlaceStripesIn(fleet.copysets(), candidates, wish, rng_)) {
-    Placement& placement = placements.emplace_back();
     PromiseIfAccepted(fleet, stripe, wish.fragment_bytes, Now());
-    for (const ServerIndex server : stripe) {
-      placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
-    }
+    placements.push_back(PlacementOn(fleet, stripe));
   }
   return placements;
 }

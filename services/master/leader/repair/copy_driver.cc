@@ -235,7 +235,8 @@ void CopyDriver::OnCommandResult(ServerIndex server, const v1::CommandResult& re
   scheduler.OnResult(server, result.command_id(), status, result.bytes());
   leader_.conversions.OnCommandResult(server, result.command_id(), status);
   leader_.bundles.OnCommandResult(server, result.command_id(), status);
-  if (command.has_value() && command->kind == CommandKind::kVerify) {
+  if (!command.has_value()) return step_.Soon();
+  if (command->kind == CommandKind::kVerify) {
     if (status.ok()) {
       leader_.fleet.replicas.OnVerified(server, command->handle);
       trims.OnChecked(server, command->handle, result.command_id());
@@ -246,20 +247,20 @@ void CopyDriver::OnCommandResult(ServerIndex server, const v1::CommandResult& re
     }
     leader_.checks.OnChecked(server, command->handle, status);
     leader_.adoption.OnChecked(server, result);
-  } else if (command.has_value() && command->kind == CommandKind::kReplicate) {
+  } else if (command->kind == CommandKind::kReplicate) {
     if (status.ok() && result.bytes() > 0) {
       leader_.bundles.OnIntact(server, command->handle, result.command_id());
     }
     leader_.parity_adoption.OnDerived(result);
     leader_.scrub.OnDerived(command->handle, status);
     leader_.checks.OnChecked(server, command->handle, status, /*of_parity=*/true);
-  } else if (command.has_value() && command->kind == CommandKind::kLabel) {
+  } else if (command->kind == CommandKind::kLabel) {
     leader_.adoption.OnLabel(result);
     leader_.parity_adoption.OnLabel(result);
-  } else if (command.has_value() && command->kind == CommandKind::kKeep && status.ok()) {
+  } else if (command->kind == CommandKind::kKeep && status.ok()) {
     trims.OnKept(server, command->handle);
     leader_.commands.ledger.Cancel(server, CommandKind::kDelete, command->handle);
-  } else if (command.has_value() && command->kind == CommandKind::kDelete) {
+  } else if (command->kind == CommandKind::kDelete) {
     leader_.commands.OnDeleteResult(server, command->handle, status);
     if (status.ok()) trims.OnDeleted(server, command->handle);
   }
@@ -427,9 +428,7 @@ void CopyDriver::ProposeTrimEnd(const TrimStep& step) {
           return;  // the next tick tries again: a log that takes nothing refuses at once
         }
         // Bundling trims replicas of every small object.
-        const ChunkTable* const table = leader_.catalog().chunks(key.first.shard());
-        const bool routine =
-            finished && table != nullptr && table->bundles().Of(key.first.sequence()).has_value();
+        const bool routine = finished && leader_.bundles.Find(key.first).has_value();
         Log(routine ? LogLevel::kDebug : LogLevel::kInfo,
             finished ? "master.trim_finished" : "master.trim_revoked",
             {{"chunk", key.first.ToString()}, {"server", key.second.value()}});
