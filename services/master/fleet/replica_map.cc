@@ -57,9 +57,7 @@ void ReplicaMap::OnServerForgotten(ServerIndex server) {
       known[server.value()] = false;
     }
   }
-  for (auto it = specials_.begin(); it != specials_.end();) {
-    it = it->first.second == server ? specials_.erase(it) : std::next(it);
-  }
+  erase_if(specials_, [server](const auto& special) { return special.first.second == server; });
 }
 
 // --- what is held --------------------------------------------------------------------------------

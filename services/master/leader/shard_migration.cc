@@ -182,15 +182,9 @@ void ShardSender::FetchCommands(
     const v1::FetchCommandsRequest& request,
     absl::AnyInvocable<void(absl::StatusOr<v1::FetchCommandsResponse>)> done) {
   const ShardId id(request.shard());
-  if (absl::Status on_its_way = Check(id, ConfigVersion(request.config_version()));
-      !on_its_way.ok()) {
-    done(on_its_way);
-    return;
-  }
-  if (absl::Status level = CheckReceiverLevel(leader_, request.feature_level()); !level.ok()) {
-    done(level);
-    return;
-  }
+  absl::Status checked = Check(id, ConfigVersion(request.config_version()));
+  checked.Update(CheckReceiverLevel(leader_, request.feature_level()));
+  if (!checked.ok()) return done(checked);
   if (!request.freeze() || !leader_.machine().FindShard(id)->serving()) {
     done(TakeCommands(request));
     return;

@@ -14,18 +14,6 @@ void CommandLedger::Erase(Orders& orders, Key key) {
   }
 }
 
-void CommandLedger::EraseExpired(Orders& orders, SteadyTime now) {
-  std::vector<Key> expired;
-  for (const auto& [key, sent] : orders.by_key) {
-    if (sent.until <= now) {
-      expired.push_back(key);
-    }
-  }
-  for (const Key& key : expired) {
-    Erase(orders, key);
-  }
-}
-
 void CommandLedger::ForgetFailed(Orders& orders, ChunkHandle handle) {
   for (const CommandKind kind : {CommandKind::kVerify, CommandKind::kDelete, CommandKind::kKeep}) {
     const auto it = orders.by_key.find({kind, handle});
@@ -57,7 +45,10 @@ uint64_t CommandLedger::TryBegin(ServerIndex server, CommandKind kind, ChunkHand
 
 void CommandLedger::Tick(SteadyTime now) {
   for (auto& [server, orders] : servers_) {
-    EraseExpired(orders, now);
+    for (auto it = orders.by_key.begin(); it != orders.by_key.end();) {
+      const auto& [key, sent] = *it++;
+      if (sent.until <= now) Erase(orders, key);
+    }
   }
   if (now - marked_at_ >= kCheckAgeMax / 2) {
     last_old_id_ = marked_id_;

@@ -78,7 +78,6 @@ class CommandLedger {
   };
   static void Erase(Orders& orders, Key key);
   static void ForgetFailed(Orders& orders, ChunkHandle handle);
-  static void EraseExpired(Orders& orders, SteadyTime now);
 
   uint64_t last_id_ = 0;
   uint64_t last_old_id_ = 0;

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_split.h"
 #include "common/base/printable.h"
+#include "common/base/status_macros.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
 #include "common/types/objects/key.h"

@@ -297,10 +297,9 @@ void HeartbeatHandler::Continue(std::shared_ptr<Ingest> ingest) {
     ingest->done(NotReadyError("a newer report has taken over", absl::ZeroDuration()));
     return;
   }
-  bool more = false;
-  const absl::Status status = TakeSlice(*ingest, &more);
-  if (!status.ok() || !more) {
-    ingest->done(status);
+  const absl::StatusOr<bool> more = TakeSlice(*ingest);
+  if (!more.ok() || !*more) {
+    ingest->done(more.status());
     leader_.copies.OnReport();
     return;
   }
@@ -308,15 +307,15 @@ void HeartbeatHandler::Continue(std::shared_ptr<Ingest> ingest) {
       life_.Guard([this, ingest = std::move(ingest)]() mutable { Continue(std::move(ingest)); }));
 }
 
-absl::Status HeartbeatHandler::TakeSlice(Ingest& ingest, bool* more) {
+absl::StatusOr<bool> HeartbeatHandler::TakeSlice(Ingest& ingest) {
   // A server that is still scanning cannot give complete lists; it gives them afterwards.
   if (IsLoading(ingest.server)) {
-    return absl::OkStatus();
+    return false;
   }
   int64_t work = kWorkPerTurn;
-  RETURN_IF_ERROR(TakeReports(ingest, work, more));
-  if (*more || !ingest.is_unary) {
-    return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool more, TakeReports(ingest, work));
+  if (more || !ingest.is_unary) {
+    return more;
   }
   std::vector<ShardId> named;
   for (const v1::ShardReport& report : ingest.heartbeat->shards()) {
@@ -326,16 +325,14 @@ absl::Status HeartbeatHandler::TakeSlice(Ingest& ingest, bool* more) {
   const ReplicaMap::Ingested ingested = leader_.fleet.replicas.IngestEmptyLists(
       ingest.server, named, ingest.emptied, work, leader_.Now());
   leader_.OnListed(ingest.server, ingested);
-  *more = !ingested.done;
-  return absl::OkStatus();
+  return !ingested.done;
 }
 
-absl::Status HeartbeatHandler::TakeReports(Ingest& ingest, int64_t& work, bool* more) {
+absl::StatusOr<bool> HeartbeatHandler::TakeReports(Ingest& ingest, int64_t& work) {
   const v1::Heartbeat& heartbeat = *ingest.heartbeat;
   while (ingest.shard < heartbeat.shards_size()) {
     if (work <= 0) {
-      *more = true;
-      return absl::OkStatus();
+      return true;
     }
     const v1::ShardReport& report = heartbeat.shards(ingest.shard);
     const int from = ingest.cursor.replica;
@@ -349,13 +346,12 @@ absl::Status HeartbeatHandler::TakeReports(Ingest& ingest, int64_t& work, bool* 
       }
     }
     if (!ingested.done) {
-      *more = true;
-      return absl::OkStatus();
+      return true;
     }
     ++ingest.shard;
     ingest.cursor = ReplicaMap::Cursor();
   }
-  return absl::OkStatus();
+  return false;
 }
 
 void HeartbeatHandler::AskForLists(ServerIndex server, const v1::Heartbeat& heartbeat,

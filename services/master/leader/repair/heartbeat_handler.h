@@ -164,8 +164,9 @@ class HeartbeatHandler {
   // As its latest heartbeat said.
   bool IsLoading(ServerIndex server) const;
   void Continue(std::shared_ptr<Ingest> ingest);
-  absl::Status TakeSlice(Ingest& ingest, bool* more);
-  absl::Status TakeReports(Ingest& ingest, int64_t& work, bool* more);
+  // True: there is more to take in.
+  absl::StatusOr<bool> TakeSlice(Ingest& ingest);
+  absl::StatusOr<bool> TakeReports(Ingest& ingest, int64_t& work);
   void AskForLists(ServerIndex server, const v1::Heartbeat& heartbeat, v1::HeartbeatReply& reply);
   void PushAsks();
   v1::HeartbeatReply MakeReply(ServerIndex server, const v1::Heartbeat& heartbeat);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
@@ -56,9 +57,9 @@ RebalanceLoop::RebalanceLoop(Leader& leader, size_t visits_max)
       move_(leader.executor(), [this] { MoveOn(); }),
       show_(leader.executor(), [this] { StepDryRuns(); }) {}
 
-// The usual length of a chunk here, so that goals are in whole chunks.
-BalanceLimits RebalanceLoop::Limits() const {
-  BalanceLimits limits;
+BalanceGoal RebalanceLoop::GoalNow(bool only_overfull) {
+  BalanceLimits limits{.only_overfull = only_overfull};
+  // The usual length of a chunk here, so that goals are in whole chunks.
   uint64_t chunks = 0;
   uint64_t bytes = 0;
   for (const ShardId shard : leader_.catalog().owned_shards()) {
@@ -70,10 +71,8 @@ BalanceLimits RebalanceLoop::Limits() const {
   if (chunks > 0) {
     limits.chunk_bytes = std::max<uint64_t>(1, bytes / chunks);
   }
-  return limits;
+  return PlanBalanceGoal(leader_.fleet.Servers(), limits);
 }
-
-BalanceGoal RebalanceLoop::GoalNow() { return PlanBalanceGoal(leader_.fleet.Servers(), Limits()); }
 
 RebalanceEpisode RebalanceLoop::MakeEpisode(BalanceGoal goal) {
   // Other groups have chunks on the same servers, and plan for them.
@@ -90,8 +89,7 @@ bool RebalanceLoop::MayGather(ChunkHandle handle) const {
 }
 
 bool RebalanceLoop::IsAnyNewlyOverfull() {
-  const std::vector<ServerView>& servers = leader_.fleet.Servers().servers();
-  return std::any_of(servers.begin(), servers.end(), [this](const ServerView& server) {
+  return absl::c_any_of(leader_.fleet.Servers().servers(), [this](const ServerView& server) {
     return server.overfull && TakesPart(server) && !overfull_.contains(server.server);
   });
 }
@@ -160,9 +158,7 @@ void RebalanceLoop::MaybeBegin() {
     return;
   }
   SeeOverfull();
-  BalanceLimits limits = Limits();
-  limits.only_overfull = !level;
-  BalanceGoal goal = PlanBalanceGoal(leader_.fleet.Servers(), limits);
+  BalanceGoal goal = GoalNow(/*only_overfull=*/!level);
   if (goal.bytes() == 0 || (!goal.triggered && !asked_)) {
     // The space promised to failed moves makes the servers look balanced for a while.
     if (failing_.ListPaused(leader_.Now()).empty()) failing_ = {};
@@ -285,8 +281,7 @@ bool RebalanceLoop::HeartbeatsAreFresh() {
 }
 
 bool RebalanceLoop::AnyTrims() {
-  const std::vector<ShardId>& shards = leader_.catalog().owned_shards();
-  return std::any_of(shards.begin(), shards.end(), [this](ShardId shard) {
+  return absl::c_any_of(leader_.catalog().owned_shards(), [this](ShardId shard) {
     const TrimSet* const trims = leader_.catalog().trims(shard);
     return trims != nullptr && !trims->empty();
   });
@@ -313,9 +308,7 @@ void RebalanceLoop::Settle() {
   }
   settling_ = false;
   SeeOverfull();
-  BalanceLimits limits = Limits();
-  limits.only_overfull = only_overfull_;
-  BalanceGoal goal = PlanBalanceGoal(leader_.fleet.Servers(), limits);
+  BalanceGoal goal = GoalNow(only_overfull_);
   // Within the band, or as near as whole chunks come.
   const uint64_t left = goal.bytes();
   const bool stuck = episode_->progress().plans > 1 && episode_->waiting_count() == 0 &&

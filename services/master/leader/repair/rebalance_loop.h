@@ -54,7 +54,7 @@ class RebalanceLoop {
   // None before the first one of this term.
   const std::optional<RebalanceEpisode>& episode() const { return episode_; }
   // What the servers as they are now call for.
-  BalanceGoal GoalNow();
+  BalanceGoal GoalNow(bool only_overfull = false);
   // What holds it up, or how the last episode ended; may be empty.
   std::string note() const;
   const FailingChunks& failing() const { return failing_; }
@@ -65,7 +65,6 @@ class RebalanceLoop {
     PlanDone done;
   };
 
-  BalanceLimits Limits() const;
   RebalanceEpisode MakeEpisode(BalanceGoal goal);
   // One that levels, or only what is above a capacity.
   bool IsWanted() const;

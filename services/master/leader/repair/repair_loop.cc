@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/types/cluster/server_place.h"
@@ -29,8 +30,8 @@ std::string MachineName(const v1::RegisteredServer& server) {
 }
 
 size_t CountReceivers(const ClusterView& view) {
-  return static_cast<size_t>(std::count_if(view.servers().begin(), view.servers().end(),
-                                           [](const ServerView& s) { return s.accepts; }));
+  return static_cast<size_t>(
+      absl::c_count_if(view.servers(), [](const ServerView& s) { return s.accepts; }));
 }
 
 }  // namespace

@@ -173,7 +173,7 @@ BalanceGoal PlanBalanceGoal(const ClusterView& view, const BalanceLimits& limits
   goal.target_pct = target * 100;
   const double hi = std::min(target + limits.settle_points / 100, 1.0);
   const double lo = std::min(target - limits.settle_points / 100, hi);
-  const auto portion = static_cast<double>(std::max<uint64_t>(limits.chunk_bytes, 1));
+  const auto portion = static_cast<double>(goal.chunk_bytes);
   int64_t unmatched = 0;  // gains without a shed
   for (Part& part : parts) {
     goal.triggered |= part.overfull;

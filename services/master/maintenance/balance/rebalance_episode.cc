@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
 #include "common/base/check.h"
 #include "services/master/maintenance/balance/copyset_planner.h"

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
+#include "common/base/status_macros.h"
 #include "common/types/error.h"
 
 namespace ballast::master {
@@ -130,9 +131,7 @@ absl::StatusOr<CopyId> CopyScheduler::OfferNow(const CopyTask& task, const CopyV
   if (sources.empty()) {
     return NoSource();
   }
-  if (absl::Status slots = CheckSlots(trial, *chunk, sources); !slots.ok()) {
-    return slots;
-  }
+  RETURN_IF_ERROR(CheckSlots(trial, *chunk, sources));
   const std::optional<uint32_t> share = BudgetFor(trial).lanes.TryBegin(
       uint64_t{chunk->length_bytes} *
           (chunk->rebuildable() ? chunk->stripe->layout.profile.data : 1),
@@ -140,12 +139,10 @@ absl::StatusOr<CopyId> CopyScheduler::OfferNow(const CopyTask& task, const CopyV
   if (!share.has_value()) {
     return Overloaded("the cluster-wide rate limit is reached");
   }
-  const absl::StatusOr<CopyId> id = Offer(task, now);
-  if (id.ok()) {
-    Copy& copy = copies_.at(*id);
-    copy.share_ppm = *share;
-    CountFor(copy, sources.front(), chunk->length_bytes);
-  }
+  ASSIGN_OR_RETURN(const CopyId id, Offer(task, now));
+  Copy& copy = copies_.at(id);
+  copy.share_ppm = *share;
+  CountFor(copy, sources.front(), chunk->length_bytes);
   return id;
 }
 

@@ -8,19 +8,6 @@
 namespace ballast::master {
 namespace {
 
-// fn(sequence, server, keep) for the trims of one chunk.
-template <typename Fn>
-void ForEachOf(const TrimSet& trims, uint64_t sequence, Fn&& fn) {
-  trims.ForEachFrom({sequence, ServerIndex(0)},
-                    [&](uint64_t at, ServerIndex server, uint32_t keep) {
-                      if (at != sequence) {
-                        return false;
-                      }
-                      fn(server, keep);
-                      return true;
-                    });
-}
-
 enum class MemberTrim { kDelete, kWait, kRevoke };
 
 // The trim of a member relies on its bundle as well as on the replica that it keeps. Damaged replicas
@@ -192,9 +179,12 @@ void TrimPlanner::ExamineNoted(const CopyView& view, const ChunkCatalog& catalog
     const TrimSet* const trims = catalog.trims(handle.shard());
     Tidy(handle, trims);
     if (trims != nullptr) {
-      ForEachOf(*trims, handle.sequence(), [&](ServerIndex server, uint32_t keep) {
-        Examine(view, {handle, server}, keep, emit);
-      });
+      trims->ForEachFrom({handle.sequence(), ServerIndex(0)},
+                         [&](uint64_t sequence, ServerIndex server, uint32_t keep) {
+                           if (sequence != handle.sequence()) return false;
+                           Examine(view, {handle, server}, keep, emit);
+                           return true;
+                         });
     }
   }
 }
