@@ -91,8 +91,6 @@ class ShardSender {
   Lifetime life_;
 };
 
-class Leader;
-
 // Fetches the shards that are on their way to this group, some at a time, each by itself, so that a group
 // that does not answer holds up only its own. docs/internals/protocols/shard_migration.md has the protocol.
 //

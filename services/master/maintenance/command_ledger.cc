@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/maintenance/command_ledger.h"
 
-#include <vector>
-
 namespace ballast::master {
 
 void CommandLedger::Erase(Orders& orders, Key key) {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
-#include <vector>
 
 #include "common/base/status_macros.h"
 #include "services/master/fleet/write_safety.h"

@@ -80,7 +80,6 @@ class StripeAdoption {
   Lifetime life_;
 };
 
-class Leader;
 struct ChunkStatus;
 
 // Carries out stray_bundles.h, one shard at a time: asks the servers for the trailers of quarantined chunks, has

@@ -73,8 +73,6 @@ class BundleDrainer {
   Lifetime life_;
 };
 
-class Leader;
-
 // Erasure-codes small chunks in the background, and frees the space of deleted members
 // (docs/internals/protocols/bundles.md). It yields to clients and to repair, unless space is short. Everything that
 // it knows is found again by the next leader's scan.

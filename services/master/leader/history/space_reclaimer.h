@@ -92,7 +92,6 @@ class SpaceReclaimer {
   Lifetime life_;
 };
 
-class Leader;
 struct DiskSpace;
 
 // Makes the space of deleted objects as good as free: it knows how much each disk has, and reclaims the oldest

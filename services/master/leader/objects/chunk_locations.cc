@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/objects/chunk_locations.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>

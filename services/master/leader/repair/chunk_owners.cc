@@ -2,7 +2,6 @@
 #include "services/master/leader/repair/chunk_owners.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "services/master/fleet/piece_set.h"
 #include "services/master/metadata/objects/version_commands.h"

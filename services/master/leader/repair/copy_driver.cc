@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/repair/copy_driver.h"
 
-#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>

@@ -86,8 +86,6 @@ class DeepCheck {
   LaterRun step_;
 };
 
-class Leader;
-
 // Compares the metadata with what chunk servers hold, for people. Meaning and failures are those of
 // the calls of the same names in master_service.proto.
 //

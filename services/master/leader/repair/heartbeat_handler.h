@@ -91,8 +91,6 @@ class CommandSender {
   std::set<ServerIndex> waiting_;  // every server that commands wait for, and others
 };
 
-class Leader;
-
 // Handles heartbeats, from streams and unary calls: checks whose they are, records what they say,
 // and answers with what the server should report again and what commands wait for it.
 //

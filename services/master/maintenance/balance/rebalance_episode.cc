@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/container/inlined_vector.h"
 #include "common/base/check.h"
 #include "services/master/maintenance/balance/copyset_planner.h"
 

@@ -2,9 +2,7 @@
 #include "services/master/maintenance/repair/copy_census.h"
 
 #include <algorithm>
-#include <array>
 #include <bit>
-#include <string>
 #include <utility>
 #include <vector>
 

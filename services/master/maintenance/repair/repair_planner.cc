@@ -6,7 +6,6 @@
 #include <tuple>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/str_cat.h"
 #include "common/types/error.h"
 #include "services/master/maintenance/balance/copyset_planner.h"
 
