@@ -247,7 +247,7 @@ std::string ChunkChecker::Unprotected(const v1::Settings& settings,
   for (const auto& [id, zone] : zones) {
     if (!disks_[id]->lost) by_zone[zone].push_back(id);
   }
-  master::FailureDomains domains;
+  FailureDomains domains;
   std::vector<uint32_t> disk_counts;
   for (const auto& [zone, ids] : by_zone) {
     domains.emplace_back(ids.size(), disks_[ids.front()]->capacity_bytes);
@@ -284,7 +284,7 @@ std::string ChunkChecker::Unprotected(const v1::Settings& settings,
         if (held > 1) add(held, " fragments on server ", disks_[id]->server.value());
         in_zone += held;
       }
-      if (in_zone > master::SpreadLimit(disk_counts, static_cast<uint32_t>(fragments.size()))) {
+      if (in_zone > SpreadLimit(disk_counts, static_cast<uint32_t>(fragments.size()))) {
         add(in_zone, " fragments in ", zone);
       }
       in_all += in_zone;
