@@ -79,6 +79,11 @@ inline bool IsAboutVersion(const absl::Status& status) {
          absl::StrContains(status.message(), "is a delete marker");
 }
 
+// In an S3 response, which has only the code ServiceUnavailable for it.
+inline bool IsVaultOutage(const absl::Status& status) {
+  return absl::IsUnavailable(status) && absl::StrContains(status.message(), "kms_vault");
+}
+
 // For a read of an object whose inline value did not survive the salvage of a database.
 inline absl::Status LostContentError() {
   return absl::DataLossError(

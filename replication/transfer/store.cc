@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/types/error_texts.h"
 #include "common/types/objects/buckets.h"
 #include "replication/transfer/remote_store.h"
 
@@ -77,10 +78,7 @@ bool Store::AwaitBackoff(uint32_t attempt) const {
 }
 
 bool Store::AwaitKeyService(const absl::Status& failure) const {
-  if (!is_in_process() || !absl::IsUnavailable(failure) ||
-      !absl::StrContains(failure.message(), "kms_vault")) {
-    return false;
-  }
+  if (!is_in_process() || !IsVaultOutage(failure)) return false;
   static std::atomic<int64_t> logged_minute = 0;
   const int64_t minute = absl::ToUnixSeconds(RealClock().WallNow()) / 60;
   if (logged_minute.exchange(minute) != minute)

@@ -40,6 +40,13 @@ BANNED = [
     ("printing outside a main", "std::co std::ce std::cl printf puts",
      r"\bstd::(cout|cerr|clog)\b|(?<!\w)(printf|puts|fprintf)\s*\(",
      rf"{MAINS}|common/base/check\.cc$"),
+    ("a decision by an error's text; use a code, a reason or a payload", "message()",
+     r"\b(StrContains\w*|StartsWith\w*|EndsWith\w*|Consume(Pre|Suf)fix|AsciiStrToLower|regex_\w+)\(\s*"
+     r"[\w.>()-]*(\.|->)(error_)?message\(\)|[=!]=\s*[\w.>()-]*(\.|->)(error_)?message\(\)|"
+     r"(\.|->)(error_)?message\(\)\s*(\.(r?find|starts_with|ends_with|contains)\b|[=!]=)",
+     r"tests/|bench/|common/types/error_texts\.h$|replication/transfer/store_errors\.cc$|"
+     # These only avoid repeating a path or a log line, or add advice about a disk that the text names.
+     r"programs/ballastd/(main|disks/disk_keeper_add)\.cc$|admin/standby/sender\.cc$"),
     ("assert(), which release drops", "assert", r"(?<!\w)assert\s*\(", r"$^"),
     ("a disabled test", "DISABLED_", r"\bDISABLED_\w+", r"$^"),
 ]

@@ -241,7 +241,7 @@ class PlantedViolationsTest(unittest.TestCase):
                     "auto t = absl::Now();", "mu_.AwaitWithTimeout(c, d);",
                     "done.WaitForNotificationWithTimeout(d);", "cv.WaitWithDeadline(&mu, t);",
                     "context.set_deadline(absl::ToChronoTime(t));", "gpr_now(GPR_CLOCK_REALTIME);",
-                    "char* p = NULL;", "time(nullptr);",
+                    "char* p = NULL;", "time(nullptr);", 'absl::StrContains(status.message(), "full");',
                     "TEST(ATest, DISABLED_Claim) {}"):
             self.assertTrue(rules.banned_calls("services/x/core/a.cc", bad + "\n"), bad)
         for good in ("// never sleep(1)", 'Log("sleep(1) rand() NULL");', "snprintf(a, b);",
