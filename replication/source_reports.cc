@@ -41,6 +41,40 @@ std::string ReportedHostName() {
   return host[0] == 0 ? "unnamed" : PrintableText(host);
 }
 
+// One brief attempt. Returns false if the destination takes no reports.
+absl::StatusOr<bool> SendSourceReports(client::Client& client, const std::string& destination,
+                                       const std::vector<SourceReport>& reports,
+                                       const client::Cancellation& cancel) {
+  ASSIGN_OR_RETURN(const Destination opened, Destinations(client).Open(destination));
+  importer::RemoteStore store(StoreOptionsOf(opened), /*retries=*/0, cancel);
+  bool takes_reports = false;
+  for (SourceReport report : reports) {
+    report.replaces = opened.predecessors;
+    importer::StoreRequest request;
+    request.bucket = report.bucket;
+    request.silence_max = kSourceReportSilenceMax;
+    if (!takes_reports) {
+      ASSIGN_OR_RETURN(const auto response, store.Send(request.With("GET", {{"versioning", ""}})));
+      RETURN_IF_ERROR(importer::ReadWholeBody(*response).status());
+      if (response->status() >= 500 && response->status() != 501)
+        return absl::UnavailableError("the destination is failing");
+      takes_reports = response->headers().contains(kRetainsHeader);
+      // A Ballast may lack only this bucket.
+      if (!takes_reports && importer::HeaderOf(response->headers(), "server") != "Ballast")
+        return false;
+      if (!takes_reports) continue;
+    }
+    request.key = kSourceSubresource;
+    const absl::Status sent =
+        store
+            .Call(request.With("POST",
+                               {{kSourceSubresource, ""}, {"report", EncodeSourceReport(report)}}))
+            .status();
+    if (absl::IsUnavailable(sent) || absl::IsCancelled(sent)) return sent;
+  }
+  return true;
+}
+
 }  // namespace
 
 SourceReports PlanSourceReports(const BoundTargets& found,
@@ -88,39 +122,6 @@ absl::StatusOr<SourceReports> MeasureSourceReports(client::Client& client,
                            {.cluster_id = client.cluster().cluster_id(),
                             .name = ReportedHostName(),
                             .measured_unix_ms = now_unix_ms});
-}
-
-absl::StatusOr<bool> SendSourceReports(client::Client& client, const std::string& destination,
-                                       const std::vector<SourceReport>& reports,
-                                       const client::Cancellation& cancel) {
-  ASSIGN_OR_RETURN(const Destination opened, Destinations(client).Open(destination));
-  importer::RemoteStore store(StoreOptionsOf(opened), /*retries=*/0, cancel);
-  bool takes_reports = false;
-  for (SourceReport report : reports) {
-    report.replaces = opened.predecessors;
-    importer::StoreRequest request;
-    request.bucket = report.bucket;
-    request.silence_max = kSourceReportSilenceMax;
-    if (!takes_reports) {
-      ASSIGN_OR_RETURN(const auto response, store.Send(request.With("GET", {{"versioning", ""}})));
-      RETURN_IF_ERROR(importer::ReadWholeBody(*response).status());
-      if (response->status() >= 500 && response->status() != 501)
-        return absl::UnavailableError("the destination is failing");
-      takes_reports = response->headers().contains(kRetainsHeader);
-      // A Ballast may lack only this bucket.
-      if (!takes_reports && importer::HeaderOf(response->headers(), "server") != "Ballast")
-        return false;
-      if (!takes_reports) continue;
-    }
-    request.key = kSourceSubresource;
-    const absl::Status sent =
-        store
-            .Call(request.With("POST",
-                               {{kSourceSubresource, ""}, {"report", EncodeSourceReport(report)}}))
-            .status();
-    if (absl::IsUnavailable(sent) || absl::IsCancelled(sent)) return sent;
-  }
-  return true;
 }
 
 void OfferSourceReports(client::Client& client, const SourceReports& reports,

@@ -36,11 +36,7 @@ absl::StatusOr<SourceReports> MeasureSourceReports(client::Client& client,
                                                    const TargetSelection& selection,
                                                    client::Cancellation& cancel);
 
-// One brief attempt. Returns false if the destination takes no reports.
-absl::StatusOr<bool> SendSourceReports(client::Client& client, const std::string& destination,
-                                       const std::vector<SourceReport>& reports,
-                                       const client::Cancellation& cancel);
-// The same for all. A failure is ignored: the copy notices the silence.
+// One brief attempt for each destination. A failure is ignored: the copy notices the silence.
 void OfferSourceReports(client::Client& client, const SourceReports& reports,
                         const client::Cancellation& cancel);
 

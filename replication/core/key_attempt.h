@@ -50,8 +50,4 @@ absl::Status LaterObjectError();
 bool IsLaterFromPredecessor(const RemoteEntry& remote, const SourceEntry& entry,
                             const KeyRules& rules);
 
-// Both send `entries` and `removals`. After ABORTED they can be called again.
-absl::Status AppendToVersioned(KeyAttempt& attempt);
-absl::Status ReplaceInUnversioned(KeyAttempt& attempt);
-
 }  // namespace ballast::replication

@@ -380,55 +380,7 @@ bool MayGuess(const KeyAttempt& attempt) {
          entry.object->noncurrent_unix_ms() == 0 && entry.version.size_bytes <= kGuessedBytesMax;
 }
 
-absl::Status SendAll(KeyAttempt& attempt) {
-  const KeyRules& rules = attempt.rules;
-  RETURN_IF_ERROR(rules.remote_versioned ? AppendToVersioned(attempt)
-                                         : ReplaceInUnversioned(attempt));
-  if (attempt.key.deleted_unix_ms() == 0) return absl::OkStatus();
-  if (rules.deletions == Selection::kPaused) return PausedError();
-  return SendsDeletions(rules) ? attempt.SendDeletion() : absl::OkStatus();
-}
-
-std::string ErrorText(const absl::Status& error) {
-  std::string text = error.message().empty() ? error.ToString() : PrintableText(error.message());
-  size_t end = 0;
-  while (end < text.size() && end + 4 <= kPendingErrorBytesMax) {
-    end += Utf8CharacterBytes(absl::string_view(text).substr(end));
-  }
-  text.resize(end);
-  return text;
-}
-
-}  // namespace
-
-KeyOutcome DeliverKey(const v1::PendingKey& key, const KeyRules& rules, KeyStores& stores) {
-  KeyAttempt attempt{key, rules, stores};
-  attempt.acknowledgement.set_key(key.key());
-  attempt.acknowledgement.set_token(key.token());
-  absl::Status left;
-  absl::Status error = Classify(attempt, left);
-  if (error.ok()) {
-    attempt.may_guess = MayGuess(attempt);
-    int conflicts = 0;
-    do {
-      error = SendAll(attempt);
-    } while (absl::IsAborted(error) && ++conflicts < kConflictsMax);
-  }
-  if (error.ok()) error = stores.AbortUpload();  // its id ends with the pending key
-  error.Update(left);
-  if (!error.ok()) {
-    attempt.acknowledgement.set_error(ErrorText(error));
-    attempt.acknowledgement.set_retry_after_ms(
-        error.GetPayload(kPausedPayload).has_value()
-            ? kPausedRetryMs
-            : std::min(kRetryMsMin << std::min<uint32_t>(key.failures(), 16), kRetryMsMax));
-  }
-  return {std::move(attempt.acknowledgement), std::move(error)};
-}
-
 // A versioned destination gets every entry, in order.
-
-namespace {
 
 absl::Status AppendEntries(KeyAttempt& attempt, std::optional<RemoteEntry> newest) {
   while (!attempt.entries.empty()) {
@@ -510,8 +462,6 @@ absl::Status SendRemovals(KeyAttempt& attempt, size_t count) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
 absl::Status AppendToVersioned(KeyAttempt& attempt) {
   // An undeleted entry gets its kept id only if that is free. A failure, as for a lock, delays no entry.
   const auto frees_id = [&attempt](const v1::PendingKey::Removal* removal) {
@@ -528,9 +478,6 @@ absl::Status AppendToVersioned(KeyAttempt& attempt) {
 }
 
 // A destination without versioning gets only the newest entry that is meant for it.
-
-namespace {
-
 class Replacement {
  public:
   explicit Replacement(KeyAttempt& attempt) : attempt_(attempt) {}
@@ -654,11 +601,56 @@ class Replacement {
   bool was_there_ = false;  // before this attempt
 };
 
-}  // namespace
-
 absl::Status ReplaceInUnversioned(KeyAttempt& attempt) {
   if (attempt.entries.empty() && attempt.removals.empty()) return absl::OkStatus();
   return Replacement(attempt).Run();
+}
+
+// Sends `entries` and `removals`, and then a deletion. After ABORTED it can be called again.
+absl::Status SendAll(KeyAttempt& attempt) {
+  const KeyRules& rules = attempt.rules;
+  RETURN_IF_ERROR(rules.remote_versioned ? AppendToVersioned(attempt)
+                                         : ReplaceInUnversioned(attempt));
+  if (attempt.key.deleted_unix_ms() == 0) return absl::OkStatus();
+  if (rules.deletions == Selection::kPaused) return PausedError();
+  return SendsDeletions(rules) ? attempt.SendDeletion() : absl::OkStatus();
+}
+
+std::string ErrorText(const absl::Status& error) {
+  std::string text = error.message().empty() ? error.ToString() : PrintableText(error.message());
+  size_t end = 0;
+  while (end < text.size() && end + 4 <= kPendingErrorBytesMax) {
+    end += Utf8CharacterBytes(absl::string_view(text).substr(end));
+  }
+  text.resize(end);
+  return text;
+}
+
+}  // namespace
+
+KeyOutcome DeliverKey(const v1::PendingKey& key, const KeyRules& rules, KeyStores& stores) {
+  KeyAttempt attempt{key, rules, stores};
+  attempt.acknowledgement.set_key(key.key());
+  attempt.acknowledgement.set_token(key.token());
+  absl::Status left;
+  absl::Status error = Classify(attempt, left);
+  if (error.ok()) {
+    attempt.may_guess = MayGuess(attempt);
+    int conflicts = 0;
+    do {
+      error = SendAll(attempt);
+    } while (absl::IsAborted(error) && ++conflicts < kConflictsMax);
+  }
+  if (error.ok()) error = stores.AbortUpload();  // its id ends with the pending key
+  error.Update(left);
+  if (!error.ok()) {
+    attempt.acknowledgement.set_error(ErrorText(error));
+    attempt.acknowledgement.set_retry_after_ms(
+        error.GetPayload(kPausedPayload).has_value()
+            ? kPausedRetryMs
+            : std::min(kRetryMsMin << std::min<uint32_t>(key.failures(), 16), kRetryMsMax));
+  }
+  return {std::move(attempt.acknowledgement), std::move(error)};
 }
 
 }  // namespace ballast::replication

@@ -294,9 +294,4 @@ absl::StatusOr<History> KeyLister::First(const std::string& key) {
   return first.has_value() && first->key == key ? std::move(first->history) : History();
 }
 
-absl::StatusOr<History> ListKey(Store& store, const std::string& bucket, const std::string& key,
-                                bool versions) {
-  return KeyLister(store, bucket, key, versions, /*page_entries=*/100).First(key);
-}
-
 }  // namespace ballast::s3::importer

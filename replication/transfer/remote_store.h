@@ -113,8 +113,4 @@ class KeyLister final : public KeyStream {
   bool started_ = false;
 };
 
-// The present history of one key.
-absl::StatusOr<History> ListKey(Store& store, const std::string& bucket, const std::string& key,
-                                bool versions);
-
 }  // namespace ballast::s3::importer

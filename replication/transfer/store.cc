@@ -65,7 +65,8 @@ std::unique_ptr<KeyStream> Store::ListKeys(const std::string& bucket, const std:
 
 absl::StatusOr<History> Store::ListHistory(const std::string& bucket, const std::string& key,
                                            bool versions) {
-  return ListKey(*this, bucket, key, versions && bucket != kUnbucketed);
+  return KeyLister(*this, bucket, key, versions && bucket != kUnbucketed, /*page_entries=*/100)
+      .First(key);
 }
 
 bool Store::AwaitRetry(uint32_t attempt) const {

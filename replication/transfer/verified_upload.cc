@@ -2,6 +2,7 @@
 #include "replication/transfer/verified_upload.h"
 
 #include <atomic>
+#include <map>
 #include <thread>
 #include <utility>
 
@@ -42,6 +43,36 @@ absl::Status WrongBytes(absl::string_view against) {
 
 absl::Status ChangedInTransit() {
   return absl::DataLossError("the destination received other bytes than were sent");
+}
+
+struct StoredPart {
+  uint64_t size_bytes = 0;
+  std::string etag;  // without quotes
+};
+using StoredParts = std::map<uint64_t, StoredPart>;  // by number
+
+// `upload` has the key and the uploadId.
+absl::StatusOr<StoredParts> ListStoredParts(Store& store, const StoreRequest& upload) {
+  StoredParts parts;
+  for (uint64_t after = 0;; after = parts.rbegin()->first) {
+    StoreRequest list = upload.With("GET");
+    if (after != 0) list.query.emplace_back("part-number-marker", absl::StrCat(after));
+    ASSIGN_OR_RETURN(const StoreReply reply, store.CallWithRetries(list));
+    pugi::xml_document document;
+    document.load_buffer(reply.body.data(), reply.body.size());
+    for (const pugi::xml_node node : document.document_element().children("Part")) {
+      uint64_t number = 0;
+      uint64_t size = 0;
+      if (absl::SimpleAtoi(TextOf(node, "PartNumber"), &number) && number <= kUploadPartsMax &&
+          absl::SimpleAtoi(TextOf(node, "Size"), &size)) {
+        parts[number] = {size, BareEtag(TextOf(node, "ETag").substr(0, KiB(1)))};
+      }
+    }
+    if (TextOf(document.document_element(), "IsTruncated") != "true" || parts.empty() ||
+        parts.rbegin()->first <= after) {
+      return parts;
+    }
+  }
 }
 
 class UploadSender {
@@ -446,29 +477,6 @@ std::string FingerprintOf(const Upload& upload) {
     fields[HeaderOfChecksumKind(*upload.checksum_kind)] = upload.checksum;
   }
   return absl::BytesToHexString(Sha256(EncodeTags(fields)).substr(0, 16));
-}
-
-absl::StatusOr<StoredParts> ListStoredParts(Store& store, const StoreRequest& upload) {
-  StoredParts parts;
-  for (uint64_t after = 0;; after = parts.rbegin()->first) {
-    StoreRequest list = upload.With("GET");
-    if (after != 0) list.query.emplace_back("part-number-marker", absl::StrCat(after));
-    ASSIGN_OR_RETURN(const StoreReply reply, store.CallWithRetries(list));
-    pugi::xml_document document;
-    document.load_buffer(reply.body.data(), reply.body.size());
-    for (const pugi::xml_node node : document.document_element().children("Part")) {
-      uint64_t number = 0;
-      uint64_t size = 0;
-      if (absl::SimpleAtoi(TextOf(node, "PartNumber"), &number) && number <= kUploadPartsMax &&
-          absl::SimpleAtoi(TextOf(node, "Size"), &size)) {
-        parts[number] = {size, BareEtag(TextOf(node, "ETag").substr(0, KiB(1)))};
-      }
-    }
-    if (TextOf(document.document_element(), "IsTruncated") != "true" || parts.empty() ||
-        parts.rbegin()->first <= after) {
-      return parts;
-    }
-  }
 }
 
 absl::StatusOr<std::string> FindUploadByFingerprint(Store& store, const StoreRequest& object,

@@ -93,15 +93,6 @@ bool IsWorthResuming(const Upload& upload);
 // must identify the version, as an origin does. Pure.
 std::string FingerprintOf(const Upload& upload);
 
-struct StoredPart {
-  uint64_t size_bytes = 0;
-  std::string etag;  // without quotes
-};
-using StoredParts = std::map<uint64_t, StoredPart>;  // by number
-
-// `upload` has the key and the uploadId.
-absl::StatusOr<StoredParts> ListStoredParts(Store& store, const StoreRequest& upload);
-
 // The id of an upload to this key of a Ballast that was begun with this fingerprint; empty if there is none.
 absl::StatusOr<std::string> FindUploadByFingerprint(Store& store, const StoreRequest& object,
                                                     const std::string& fingerprint);
