@@ -33,170 +33,7 @@
 namespace ballast::apply {
 namespace {
 
-using v1::admin::Identities;
-
-// Only fixed times: with a duration, each run would extend the key's life.
-std::optional<uint64_t> ReadExpiry(const Fields& fields) {
-  const std::optional<std::string> text = fields.Text("expires");
-  if (!text.has_value()) return std::nullopt;
-  if (absl::EqualsIgnoreCase(*text, "never")) return 0;
-  absl::Time time;
-  if ((absl::ParseTime(absl::RFC3339_full, *text, &time, nullptr) ||
-       absl::ParseTime("%Y-%m-%d %H:%M:%E*S%Ez", *text, &time, nullptr) ||
-       absl::ParseTime("%Y-%m-%d", *text, &time, nullptr)) &&
-      absl::ToUnixMillis(time) > 0 && time < absl::InfiniteFuture()) {
-    return absl::ToUnixMillis(time);
-  }
-  fields.Refuse("expires", "must have the form 2030-01-31 or 2030-01-31T12:00:00Z, or be 'never'");
-  return std::nullopt;
-}
-
-void SetNames(const std::vector<std::string>& names, Identities::Names& message) {
-  message.mutable_names()->Assign(names.begin(), names.end());
-}
-
-class DocumentReader {
- public:
-  DocumentReader(Document& document, Problems& problems)
-      : document_(document), problems_(problems) {}
-
-  void Read(const Node& root) {
-    if (root.kind == Node::Kind::kNull) return Warn(1, "the file is empty");
-    const Fields top(root, "the file",
-                     {"buckets", "policies", "groups", "users", "keys", "integrations", "ldap"},
-                     problems_);
-    ReadSection(top, "buckets", &DocumentReader::ReadBucket);
-    ReadSection(top, "policies", &DocumentReader::ReadPolicy);
-    ReadSection(top, "groups", &DocumentReader::ReadGroup);
-    ReadSection(top, "users", &DocumentReader::ReadUser);
-    ReadSection(top, "keys", &DocumentReader::ReadKey);
-    ReadSection(top, "integrations", &DocumentReader::ReadIntegration);
-    ReadSection(top, "ldap", &DocumentReader::ReadLdapMapping);
-  }
-
- private:
-  void ReadSection(const Fields& top, absl::string_view name,
-                   void (DocumentReader::*read)(const Node&)) {
-    const Node* const section = top.Find(name);
-    if (section == nullptr || section->kind == Node::Kind::kNull) return;
-    for (const Node* const node : top.List(name).value_or(std::vector<const Node*>())) {
-      if (problems_.AreTooMany()) return;
-      (this->*read)(*node);
-    }
-  }
-
-  void ReadIntegration(const Node& node) {
-    document_.integrations.push_back({ReadIntegrationEntry(node, problems_), node.line});
-    Register("integration", document_.integrations.back().value.entry(), node.line);
-  }
-
-  void ReadLdapMapping(const Node& node) {
-    const auto mapping = ReadLdapEntry(node, problems_);
-    document_.ldap_mappings.push_back({mapping, node.line});
-    Register("DN", absl::AsciiStrToLower(mapping.user() + mapping.group()), node.line);
-  }
-
-  void Warn(int line, absl::string_view text) {
-    document_.warnings.push_back(Located(document_.path, line, text));
-  }
-
-  std::string Register(const char* kind, const std::string& name, int line) {
-    const auto [first, added] = document_.lines.emplace(std::pair(kind, name), line);
-    if (!added && !name.empty()) {
-      problems_.Add(line,
-                    absl::StrCat("the ", kind, " '", name, "' is already in line ", first->second));
-    }
-    return name;
-  }
-
-  std::optional<std::string> PolicyOf(const Fields& fields) {
-    std::optional<std::string> policy = fields.Policy();
-    for (const std::string& warning : s3::iam::PolicyWarnings(policy.value_or("")))
-      Warn(fields.line(), warning);
-    return policy;
-  }
-
-  void ReadBucket(const Node& node) {
-    const WantedBucket& bucket = document_.buckets.emplace_back(ReadBucketEntry(node, problems_));
-    Register("bucket", bucket.name, bucket.line);
-    if (!bucket.policy.has_value()) return;
-    for (const std::string& warning : s3::iam::PolicyWarnings(bucket.policy->value, bucket.name))
-      Warn(bucket.policy->line, warning);
-  }
-
-  void ReadPolicy(const Node& node) {
-    const Fields fields(node, "a policy", {"name", "policy", "policy_file"}, problems_);
-    Identities::Policy& policy = *document_.identities.add_policies();
-    policy.set_name(Register("policy", fields.RequiredText("name"), node.line));
-    policy.set_policy(PolicyOf(fields).value_or(""));
-    if (!policy.name().empty() && fields.Find("policy") == nullptr &&
-        fields.Find("policy_file") == nullptr)
-      fields.Refuse("policy", "or 'policy_file' is required");
-  }
-
-  void ReadGroup(const Node& node) {
-    const Fields fields(node, "a group", {"name", "policies", "members", "disabled"}, problems_);
-    Identities::Group& group = *document_.identities.add_groups();
-    group.set_name(Register("group", fields.RequiredText("name"), node.line));
-    if (const auto names = fields.Texts("policies")) SetNames(*names, *group.mutable_policies());
-    if (const auto flag = fields.Flag("disabled")) group.set_disabled(*flag);
-    if (const auto names = fields.Texts("members"))
-      group.mutable_members()->Assign(names->begin(), names->end());
-  }
-
-  void ReadUser(const Node& node) {
-    const Fields fields(node, "a user",
-                        {"name", "secret", "secret_env", "secret_file", "policies", "groups",
-                         "policy", "policy_file", "disabled", "display_name", "email",
-                         "create_buckets", "manage_keys", "minio_rules", "limits"},
-                        problems_);
-    Identities::User& user = *document_.identities.add_users();
-    user.set_name(Register("user", fields.RequiredText("name"), node.line));
-    if (const auto secret = fields.Secret()) user.set_secret(*secret);
-    if (const auto names = fields.Texts("policies")) SetNames(*names, *user.mutable_policies());
-    if (const auto names = fields.Texts("groups")) SetNames(*names, *user.mutable_groups());
-    if (const auto policy = PolicyOf(fields)) user.set_policy(*policy);
-    if (const auto flag = fields.Flag("disabled")) user.set_disabled(*flag);
-    if (const auto text = fields.Text("display_name")) user.set_display_name(*text);
-    if (const auto text = fields.Text("email")) user.set_email(*text);
-    if (const auto flag = fields.Flag("create_buckets")) user.set_create_buckets(*flag);
-    if (const auto flag = fields.Flag("manage_keys")) user.set_manage_keys(*flag);
-    if (const auto flag = fields.Flag("minio_rules")) user.set_minio_rules(*flag);
-    if (const auto limits = ReadLimits(fields)) *user.mutable_limits() = *limits;
-  }
-
-  void ReadKey(const Node& node) {
-    const Fields fields(node, "a key",
-                        {"id", "user", "secret", "secret_env", "secret_file", "name", "description",
-                         "policy", "policy_file", "expires", "disabled", "read_only", "buckets"},
-                        problems_);
-    Identities::Key& key = *document_.identities.add_keys();
-    key.set_id(Register("key", fields.RequiredText("id"), node.line));
-    key.set_user(fields.RequiredText("user"));
-    if (const auto secret = fields.Secret()) key.set_secret(*secret);
-    if (const auto text = fields.Text("name")) key.set_name(*text);
-    if (const auto text = fields.Text("description")) key.set_description(*text);
-    if (const auto policy = PolicyOf(fields)) key.set_policy(*policy);
-    if (const auto unix_ms = ReadExpiry(fields)) key.set_expires_unix_ms(*unix_ms);
-    if (const auto flag = fields.Flag("disabled")) key.set_disabled(*flag);
-    if (const auto flag = fields.Flag("read_only")) key.set_read_only(*flag);
-    if (const auto names = fields.Texts("buckets")) {
-      // A template's empty list must not open every bucket.
-      if (names->empty()) {
-        problems_.Add(fields.Find("buckets")->line,
-                      "'buckets' is empty; write 'buckets: [\"*\"]' for all buckets");
-      }
-      SetNames(*names == std::vector<std::string>{"*"} ? std::vector<std::string>() : *names,
-               *key.mutable_buckets());
-    }
-  }
-
-  Document& document_;
-  Problems& problems_;
-};
-
-}  // namespace
-
+// The field `limits` of a bucket or a user, with both limits set.
 std::optional<v1::admin::RateLimits> ReadLimits(const Fields& fields) {
   const Node* const node = fields.Find("limits");
   if (node == nullptr) return std::nullopt;
@@ -211,26 +48,117 @@ std::optional<v1::admin::RateLimits> ReadLimits(const Fields& fields) {
       {read("requests", admin::ParseRequestLimit), read("bandwidth", admin::ParseBandwidthLimit)});
 }
 
-absl::StatusOr<std::shared_ptr<const Document>> ReadDocument(const std::string& path) {
-  const auto refuse = [&](absl::string_view separator, const absl::Status& status) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(PrintableText(path), separator, status.message()));
-  };
-  const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
-  if (!text.ok()) return refuse(": ", text.status());
-  const auto root = ParseYaml(*text);
-  if (!root.ok()) return refuse(":", root.status());
-  auto document = std::make_shared<Document>();
-  document->path = path;
-  Problems problems(path);
-  DocumentReader(*document, problems).Read(**root);
-  RETURN_IF_ERROR(problems.ToStatus());
-  return document;
+// Reads integrations, and the fields that refer to them.
+
+namespace config = s3::config;
+
+bool HasFileForm(const config::Subsystem& row, const std::string& key) {
+  return config::IsHiddenKey(row, key) || config::IsListed(row.pem, key);
+}
+
+// Here KEY_FILE is read when the file is applied, also if the subsystem has a key of that name.
+config::Values KeysInFiles(const config::Subsystem& row) {
+  config::Values keys = config::DefaultsIn(row.applied);
+  for (const auto& secret : config::DefaultsIn(row.secret)) keys.erase(secret.first + "_file");
+  return keys;
+}
+
+void AddEventRule(const Node& node, Problems& problems, pugi::xml_node root) {
+  const Fields fields(node, "an event rule", {"target", "events", "prefix", "suffix", "id"},
+                      problems);
+  pugi::xml_node rule = root.append_child("QueueConfiguration");
+  if (const auto id = fields.Text("id")) s3::AddText(rule, "Id", *id);
+  std::string target = fields.RequiredText("target");
+  if (!target.empty() && !target.starts_with("arn:")) {
+    const absl::StatusOr<std::string> entry = config::IntegrationNamed(target);
+    if (problems.Check(fields.LineOf("target"), "target", entry.status()))
+      target = s3::EventTargetArn(s3::EventTargetOfEntry(*entry));
+  }
+  s3::AddText(rule, "Queue", target);
+  const config::Values short_names = {{"put", "s3:ObjectCreated:*"},
+                                      {"delete", "s3:ObjectRemoved:*"},
+                                      {"get", "s3:ObjectAccessed:*"}};
+  for (const std::string& event :
+       fields.Texts("events").value_or(std::vector<std::string>{"put", "delete"})) {
+    s3::AddText(rule, "Event", short_names.contains(event) ? short_names.at(event) : event);
+  }
+  pugi::xml_node filters;
+  for (const char* name : {"prefix", "suffix"}) {
+    const std::string text = fields.Text(name).value_or("");
+    if (text.empty()) continue;
+    if (filters.empty()) filters = rule.append_child("Filter").append_child("S3Key");
+    const pugi::xml_node filter = filters.append_child("FilterRule");
+    s3::AddText(filter, "Name", name);
+    s3::AddText(filter, "Value", text);
+  }
+}
+
+// One entry of `integrations`.
+v1::admin::PutIntegrationRequest ReadIntegrationEntry(const Node& node, Problems& problems) {
+  v1::admin::PutIntegrationRequest request;
+  Problems unused("");  // the name decides which fields are known
+  const absl::StatusOr<std::string> entry =
+      config::IntegrationNamed(Fields(node, "", {"name"}, unused).RequiredText("name"));
+  if (!problems.Check(node.line, "name", entry.status())) return request;
+  request.set_entry(*entry);
+  const config::Subsystem& row = *config::SubsystemOf(*entry);
+  std::vector<std::string> names = {"name", "skip_test"};
+  for (const auto& [key, initial] : KeysInFiles(row)) {
+    names.push_back(key);
+    if (HasFileForm(row, key)) names.insert(names.end(), {key + "_env", key + "_file"});
+  }
+  const Fields fields(node, row.name, std::vector<absl::string_view>(names.begin(), names.end()),
+                      problems);
+  request.set_skip_test(fields.Flag("skip_test").value_or(false));
+  for (const auto& [key, initial] : KeysInFiles(row)) {
+    const Node* const plain = fields.Find(key);
+    const bool clears = plain != nullptr && plain->text.empty();
+    const auto value = HasFileForm(row, key) && !clears ? fields.Secret(key) : fields.Text(key);
+    if (!value.has_value()) continue;
+    v1::admin::IntegrationValue& one = *request.add_values();
+    one.set_key(key);
+    one.set_value(*value);
+  }
+  return request;
+}
+
+// One entry of `ldap`.
+v1::admin::AttachLdapPoliciesRequest ReadLdapEntry(const Node& node, Problems& problems) {
+  const Fields fields(node, "an LDAP mapping", {"group", "user", "policies"}, problems);
+  v1::admin::AttachLdapPoliciesRequest request;
+  const absl::string_view kind = fields.OneOf({"group", "user"});
+  if (kind.empty()) {
+    fields.Refuse("group", "or 'user' is required");
+  } else {
+    const std::string dn = fields.RequiredText(kind);
+    // A login name would make a start depend on the directory.
+    if (!dn.empty() && !absl::StrContains(dn, '=')) fields.Refuse(kind, "must be a DN");
+    *(kind == "user" ? request.mutable_user() : request.mutable_group()) = dn;
+  }
+  if (fields.Find("policies") == nullptr) fields.Refuse("policies", "is required");
+  if (const auto names = fields.Texts("policies"))
+    request.mutable_attach()->Assign(names->begin(), names->end());
+  request.set_detach_others(true);
+  request.set_skip_lookup(true);
+  return request;
+}
+
+// The field `events` of a bucket.
+WantedBucket::Setting ReadEventRules(const Fields& bucket) {
+  const std::optional<std::vector<const Node*>> rules = bucket.List("events");
+  if (!rules.has_value()) return std::nullopt;
+  Problems& problems = bucket.problems();
+  const size_t count = problems.count();
+  pugi::xml_document document;
+  const pugi::xml_node root = s3::AddRoot(document, "NotificationConfiguration");
+  for (const Node* const rule : *rules) AddEventRule(*rule, problems, root);
+  const std::string text = s3::ToText(document);
+  if (problems.count() == count)
+    problems.Check(bucket.LineOf("events"), "events", s3::ParseNotifications(text).status());
+  return {{text, bucket.LineOf("events")}};
 }
 
 // Turns a bucket's fields into the documents of S3, which are then checked as a client's are.
-
-namespace {
 
 using Setting = WantedBucket::Setting;
 using s3::AddText;
@@ -502,15 +430,7 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   }
 }
 
-}  // namespace
-
-WantedBucket::Setting& WantedBucket::DocumentOf(absl::string_view field) {
-  if (field == "tags") return tags;
-  if (field == "cors") return cors;
-  if (field == "events") return events;
-  return field == "lifecycle" ? lifecycle : documents[std::string(field)];
-}
-
+// One entry of `buckets`.
 WantedBucket ReadBucketEntry(const Node& node, Problems& problems) {
   WantedBucket bucket;
   bucket.line = node.line;
@@ -531,115 +451,192 @@ WantedBucket ReadBucketEntry(const Node& node, Problems& problems) {
   return bucket;
 }
 
-// Reads integrations, and the fields that refer to them.
+using v1::admin::Identities;
 
-namespace {
-
-namespace config = s3::config;
-
-bool HasFileForm(const config::Subsystem& row, const std::string& key) {
-  return config::IsHiddenKey(row, key) || config::IsListed(row.pem, key);
+// Only fixed times: with a duration, each run would extend the key's life.
+std::optional<uint64_t> ReadExpiry(const Fields& fields) {
+  const std::optional<std::string> text = fields.Text("expires");
+  if (!text.has_value()) return std::nullopt;
+  if (absl::EqualsIgnoreCase(*text, "never")) return 0;
+  absl::Time time;
+  if ((absl::ParseTime(absl::RFC3339_full, *text, &time, nullptr) ||
+       absl::ParseTime("%Y-%m-%d %H:%M:%E*S%Ez", *text, &time, nullptr) ||
+       absl::ParseTime("%Y-%m-%d", *text, &time, nullptr)) &&
+      absl::ToUnixMillis(time) > 0 && time < absl::InfiniteFuture()) {
+    return absl::ToUnixMillis(time);
+  }
+  fields.Refuse("expires", "must have the form 2030-01-31 or 2030-01-31T12:00:00Z, or be 'never'");
+  return std::nullopt;
 }
 
-// Here KEY_FILE is read when the file is applied, also if the subsystem has a key of that name.
-config::Values KeysInFiles(const config::Subsystem& row) {
-  config::Values keys = config::DefaultsIn(row.applied);
-  for (const auto& secret : config::DefaultsIn(row.secret)) keys.erase(secret.first + "_file");
-  return keys;
+void SetNames(const std::vector<std::string>& names, Identities::Names& message) {
+  message.mutable_names()->Assign(names.begin(), names.end());
 }
 
-void AddEventRule(const Node& node, Problems& problems, pugi::xml_node root) {
-  const Fields fields(node, "an event rule", {"target", "events", "prefix", "suffix", "id"},
-                      problems);
-  pugi::xml_node rule = root.append_child("QueueConfiguration");
-  if (const auto id = fields.Text("id")) s3::AddText(rule, "Id", *id);
-  std::string target = fields.RequiredText("target");
-  if (!target.empty() && !target.starts_with("arn:")) {
-    const absl::StatusOr<std::string> entry = config::IntegrationNamed(target);
-    if (problems.Check(fields.LineOf("target"), "target", entry.status()))
-      target = s3::EventTargetArn(s3::EventTargetOfEntry(*entry));
+class DocumentReader {
+ public:
+  DocumentReader(Document& document, Problems& problems)
+      : document_(document), problems_(problems) {}
+
+  void Read(const Node& root) {
+    if (root.kind == Node::Kind::kNull) return Warn(1, "the file is empty");
+    const Fields top(root, "the file",
+                     {"buckets", "policies", "groups", "users", "keys", "integrations", "ldap"},
+                     problems_);
+    ReadSection(top, "buckets", &DocumentReader::ReadBucket);
+    ReadSection(top, "policies", &DocumentReader::ReadPolicy);
+    ReadSection(top, "groups", &DocumentReader::ReadGroup);
+    ReadSection(top, "users", &DocumentReader::ReadUser);
+    ReadSection(top, "keys", &DocumentReader::ReadKey);
+    ReadSection(top, "integrations", &DocumentReader::ReadIntegration);
+    ReadSection(top, "ldap", &DocumentReader::ReadLdapMapping);
   }
-  s3::AddText(rule, "Queue", target);
-  const config::Values short_names = {{"put", "s3:ObjectCreated:*"},
-                                      {"delete", "s3:ObjectRemoved:*"},
-                                      {"get", "s3:ObjectAccessed:*"}};
-  for (const std::string& event :
-       fields.Texts("events").value_or(std::vector<std::string>{"put", "delete"})) {
-    s3::AddText(rule, "Event", short_names.contains(event) ? short_names.at(event) : event);
+
+ private:
+  void ReadSection(const Fields& top, absl::string_view name,
+                   void (DocumentReader::*read)(const Node&)) {
+    const Node* const section = top.Find(name);
+    if (section == nullptr || section->kind == Node::Kind::kNull) return;
+    for (const Node* const node : top.List(name).value_or(std::vector<const Node*>())) {
+      if (problems_.AreTooMany()) return;
+      (this->*read)(*node);
+    }
   }
-  pugi::xml_node filters;
-  for (const char* name : {"prefix", "suffix"}) {
-    const std::string text = fields.Text(name).value_or("");
-    if (text.empty()) continue;
-    if (filters.empty()) filters = rule.append_child("Filter").append_child("S3Key");
-    const pugi::xml_node filter = filters.append_child("FilterRule");
-    s3::AddText(filter, "Name", name);
-    s3::AddText(filter, "Value", text);
+
+  void ReadIntegration(const Node& node) {
+    document_.integrations.push_back({ReadIntegrationEntry(node, problems_), node.line});
+    Register("integration", document_.integrations.back().value.entry(), node.line);
   }
-}
+
+  void ReadLdapMapping(const Node& node) {
+    const auto mapping = ReadLdapEntry(node, problems_);
+    document_.ldap_mappings.push_back({mapping, node.line});
+    Register("DN", absl::AsciiStrToLower(mapping.user() + mapping.group()), node.line);
+  }
+
+  void Warn(int line, absl::string_view text) {
+    document_.warnings.push_back(Located(document_.path, line, text));
+  }
+
+  std::string Register(const char* kind, const std::string& name, int line) {
+    const auto [first, added] = document_.lines.emplace(std::pair(kind, name), line);
+    if (!added && !name.empty()) {
+      problems_.Add(line,
+                    absl::StrCat("the ", kind, " '", name, "' is already in line ", first->second));
+    }
+    return name;
+  }
+
+  std::optional<std::string> PolicyOf(const Fields& fields) {
+    std::optional<std::string> policy = fields.Policy();
+    for (const std::string& warning : s3::iam::PolicyWarnings(policy.value_or("")))
+      Warn(fields.line(), warning);
+    return policy;
+  }
+
+  void ReadBucket(const Node& node) {
+    const WantedBucket& bucket = document_.buckets.emplace_back(ReadBucketEntry(node, problems_));
+    Register("bucket", bucket.name, bucket.line);
+    if (!bucket.policy.has_value()) return;
+    for (const std::string& warning : s3::iam::PolicyWarnings(bucket.policy->value, bucket.name))
+      Warn(bucket.policy->line, warning);
+  }
+
+  void ReadPolicy(const Node& node) {
+    const Fields fields(node, "a policy", {"name", "policy", "policy_file"}, problems_);
+    Identities::Policy& policy = *document_.identities.add_policies();
+    policy.set_name(Register("policy", fields.RequiredText("name"), node.line));
+    policy.set_policy(PolicyOf(fields).value_or(""));
+    if (!policy.name().empty() && fields.Find("policy") == nullptr &&
+        fields.Find("policy_file") == nullptr)
+      fields.Refuse("policy", "or 'policy_file' is required");
+  }
+
+  void ReadGroup(const Node& node) {
+    const Fields fields(node, "a group", {"name", "policies", "members", "disabled"}, problems_);
+    Identities::Group& group = *document_.identities.add_groups();
+    group.set_name(Register("group", fields.RequiredText("name"), node.line));
+    if (const auto names = fields.Texts("policies")) SetNames(*names, *group.mutable_policies());
+    if (const auto flag = fields.Flag("disabled")) group.set_disabled(*flag);
+    if (const auto names = fields.Texts("members"))
+      group.mutable_members()->Assign(names->begin(), names->end());
+  }
+
+  void ReadUser(const Node& node) {
+    const Fields fields(node, "a user",
+                        {"name", "secret", "secret_env", "secret_file", "policies", "groups",
+                         "policy", "policy_file", "disabled", "display_name", "email",
+                         "create_buckets", "manage_keys", "minio_rules", "limits"},
+                        problems_);
+    Identities::User& user = *document_.identities.add_users();
+    user.set_name(Register("user", fields.RequiredText("name"), node.line));
+    if (const auto secret = fields.Secret()) user.set_secret(*secret);
+    if (const auto names = fields.Texts("policies")) SetNames(*names, *user.mutable_policies());
+    if (const auto names = fields.Texts("groups")) SetNames(*names, *user.mutable_groups());
+    if (const auto policy = PolicyOf(fields)) user.set_policy(*policy);
+    if (const auto flag = fields.Flag("disabled")) user.set_disabled(*flag);
+    if (const auto text = fields.Text("display_name")) user.set_display_name(*text);
+    if (const auto text = fields.Text("email")) user.set_email(*text);
+    if (const auto flag = fields.Flag("create_buckets")) user.set_create_buckets(*flag);
+    if (const auto flag = fields.Flag("manage_keys")) user.set_manage_keys(*flag);
+    if (const auto flag = fields.Flag("minio_rules")) user.set_minio_rules(*flag);
+    if (const auto limits = ReadLimits(fields)) *user.mutable_limits() = *limits;
+  }
+
+  void ReadKey(const Node& node) {
+    const Fields fields(node, "a key",
+                        {"id", "user", "secret", "secret_env", "secret_file", "name", "description",
+                         "policy", "policy_file", "expires", "disabled", "read_only", "buckets"},
+                        problems_);
+    Identities::Key& key = *document_.identities.add_keys();
+    key.set_id(Register("key", fields.RequiredText("id"), node.line));
+    key.set_user(fields.RequiredText("user"));
+    if (const auto secret = fields.Secret()) key.set_secret(*secret);
+    if (const auto text = fields.Text("name")) key.set_name(*text);
+    if (const auto text = fields.Text("description")) key.set_description(*text);
+    if (const auto policy = PolicyOf(fields)) key.set_policy(*policy);
+    if (const auto unix_ms = ReadExpiry(fields)) key.set_expires_unix_ms(*unix_ms);
+    if (const auto flag = fields.Flag("disabled")) key.set_disabled(*flag);
+    if (const auto flag = fields.Flag("read_only")) key.set_read_only(*flag);
+    if (const auto names = fields.Texts("buckets")) {
+      // A template's empty list must not open every bucket.
+      if (names->empty()) {
+        problems_.Add(fields.Find("buckets")->line,
+                      "'buckets' is empty; write 'buckets: [\"*\"]' for all buckets");
+      }
+      SetNames(*names == std::vector<std::string>{"*"} ? std::vector<std::string>() : *names,
+               *key.mutable_buckets());
+    }
+  }
+
+  Document& document_;
+  Problems& problems_;
+};
 
 }  // namespace
 
-v1::admin::PutIntegrationRequest ReadIntegrationEntry(const Node& node, Problems& problems) {
-  v1::admin::PutIntegrationRequest request;
-  Problems unused("");  // the name decides which fields are known
-  const absl::StatusOr<std::string> entry =
-      config::IntegrationNamed(Fields(node, "", {"name"}, unused).RequiredText("name"));
-  if (!problems.Check(node.line, "name", entry.status())) return request;
-  request.set_entry(*entry);
-  const config::Subsystem& row = *config::SubsystemOf(*entry);
-  std::vector<std::string> names = {"name", "skip_test"};
-  for (const auto& [key, initial] : KeysInFiles(row)) {
-    names.push_back(key);
-    if (HasFileForm(row, key)) names.insert(names.end(), {key + "_env", key + "_file"});
-  }
-  const Fields fields(node, row.name, std::vector<absl::string_view>(names.begin(), names.end()),
-                      problems);
-  request.set_skip_test(fields.Flag("skip_test").value_or(false));
-  for (const auto& [key, initial] : KeysInFiles(row)) {
-    const Node* const plain = fields.Find(key);
-    const bool clears = plain != nullptr && plain->text.empty();
-    const auto value = HasFileForm(row, key) && !clears ? fields.Secret(key) : fields.Text(key);
-    if (!value.has_value()) continue;
-    v1::admin::IntegrationValue& one = *request.add_values();
-    one.set_key(key);
-    one.set_value(*value);
-  }
-  return request;
+absl::StatusOr<std::shared_ptr<const Document>> ReadDocument(const std::string& path) {
+  const auto refuse = [&](absl::string_view separator, const absl::Status& status) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(PrintableText(path), separator, status.message()));
+  };
+  const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
+  if (!text.ok()) return refuse(": ", text.status());
+  const auto root = ParseYaml(*text);
+  if (!root.ok()) return refuse(":", root.status());
+  auto document = std::make_shared<Document>();
+  document->path = path;
+  Problems problems(path);
+  DocumentReader(*document, problems).Read(**root);
+  RETURN_IF_ERROR(problems.ToStatus());
+  return document;
 }
 
-v1::admin::AttachLdapPoliciesRequest ReadLdapEntry(const Node& node, Problems& problems) {
-  const Fields fields(node, "an LDAP mapping", {"group", "user", "policies"}, problems);
-  v1::admin::AttachLdapPoliciesRequest request;
-  const absl::string_view kind = fields.OneOf({"group", "user"});
-  if (kind.empty()) {
-    fields.Refuse("group", "or 'user' is required");
-  } else {
-    const std::string dn = fields.RequiredText(kind);
-    // A login name would make a start depend on the directory.
-    if (!dn.empty() && !absl::StrContains(dn, '=')) fields.Refuse(kind, "must be a DN");
-    *(kind == "user" ? request.mutable_user() : request.mutable_group()) = dn;
-  }
-  if (fields.Find("policies") == nullptr) fields.Refuse("policies", "is required");
-  if (const auto names = fields.Texts("policies"))
-    request.mutable_attach()->Assign(names->begin(), names->end());
-  request.set_detach_others(true);
-  request.set_skip_lookup(true);
-  return request;
-}
-
-WantedBucket::Setting ReadEventRules(const Fields& bucket) {
-  const std::optional<std::vector<const Node*>> rules = bucket.List("events");
-  if (!rules.has_value()) return std::nullopt;
-  Problems& problems = bucket.problems();
-  const size_t count = problems.count();
-  pugi::xml_document document;
-  const pugi::xml_node root = s3::AddRoot(document, "NotificationConfiguration");
-  for (const Node* const rule : *rules) AddEventRule(*rule, problems, root);
-  const std::string text = s3::ToText(document);
-  if (problems.count() == count)
-    problems.Check(bucket.LineOf("events"), "events", s3::ParseNotifications(text).status());
-  return {{text, bucket.LineOf("events")}};
+WantedBucket::Setting& WantedBucket::DocumentOf(absl::string_view field) {
+  if (field == "tags") return tags;
+  if (field == "cors") return cors;
+  if (field == "events") return events;
+  return field == "lifecycle" ? lifecycle : documents[std::string(field)];
 }
 
 }  // namespace ballast::apply

@@ -66,14 +66,4 @@ struct Document {
 //   INVALID_ARGUMENT  a line "FILE:LINE: problem" for each problem; none quotes a secret
 absl::StatusOr<std::shared_ptr<const Document>> ReadDocument(const std::string& path);
 
-// One entry of `buckets`.
-WantedBucket ReadBucketEntry(const Node& node, Problems& problems);
-// One entry of `integrations`, and one of `ldap`.
-v1::admin::PutIntegrationRequest ReadIntegrationEntry(const Node& node, Problems& problems);
-v1::admin::AttachLdapPoliciesRequest ReadLdapEntry(const Node& node, Problems& problems);
-// The field `events` of a bucket.
-WantedBucket::Setting ReadEventRules(const Fields& bucket);
-// The field `limits` of a bucket or a user, with both limits set.
-std::optional<v1::admin::RateLimits> ReadLimits(const Fields& fields);
-
 }  // namespace ballast::apply

@@ -237,6 +237,21 @@ namespace {
 
 constexpr uint64_t kIdentityFileBytesMax = MiB(4);
 
+// Decrypts the object `key` of .minio.sys. Requires: minio::IsSealedByKeyService(file). UNIMPLEMENTED
+// for a wrong or missing key; DATA_LOSS. Pure.
+absl::StatusOr<std::string> OpenSealedFile(absl::string_view kms_secret_key, absl::string_view key,
+                                           absl::string_view file) {
+  using admin::minio::BodyCipher;
+  ASSIGN_OR_RETURN(const minio::SealedFile sealed,
+                   minio::OpenFileHeader(kms_secret_key, key, file));
+  auto plain = admin::minio::DecryptFragments(
+      sealed.key, sealed.nonce,
+      sealed.is_aes ? BodyCipher::kArgon2idAesGcm : BodyCipher::kArgon2idChaCha20,
+      sealed.fragments);
+  if (!plain.ok()) return absl::DataLossError("its encrypted bytes are damaged");
+  return plain;
+}
+
 absl::StatusOr<std::string> ReadIdentityFile(const std::string& key, const minio::Version& version,
                                              const MinioDisks& disks) {
   absl::StatusOr<std::string> bytes = minio::ReadVersion(version, kIdentityFileBytesMax);
@@ -350,19 +365,6 @@ minio::MasterKeys MasterKeysOf(const minio::Deployment& deployment, const MinioD
   const auto stored = ReadServerConfig(deployment, disks).value_or(minio::ServerConfig());
   found.vault = disks.vault->Opener(stored.settings);
   return found;
-}
-
-absl::StatusOr<std::string> OpenSealedFile(absl::string_view kms_secret_key, absl::string_view key,
-                                           absl::string_view file) {
-  using admin::minio::BodyCipher;
-  ASSIGN_OR_RETURN(const minio::SealedFile sealed,
-                   minio::OpenFileHeader(kms_secret_key, key, file));
-  auto plain = admin::minio::DecryptFragments(
-      sealed.key, sealed.nonce,
-      sealed.is_aes ? BodyCipher::kArgon2idAesGcm : BodyCipher::kArgon2idChaCha20,
-      sealed.fragments);
-  if (!plain.ok()) return absl::DataLossError("its encrypted bytes are damaged");
-  return plain;
 }
 
 absl::Status CheckMasterKey(const minio::Deployment& deployment, const MinioDisks& disks) {

@@ -68,11 +68,6 @@ void ApplyServerConfig(const minio::Deployment& deployment, const MinioDisks& di
 // What opens the objects. It must not outlive `disks`.
 minio::MasterKeys MasterKeysOf(const minio::Deployment& deployment, const MinioDisks& disks);
 
-// Decrypts the object `key` of .minio.sys. Requires: minio::IsSealedByKeyService(file). UNIMPLEMENTED
-// for a wrong or missing key; DATA_LOSS. Pure.
-absl::StatusOr<std::string> OpenSealedFile(absl::string_view kms_secret_key, absl::string_view key,
-                                           absl::string_view file);
-
 // PERMISSION_DENIED if MinIO's configuration shows that the key of `disks` is wrong, or that it is
 // missing and that is not accepted.
 absl::Status CheckMasterKey(const minio::Deployment& deployment, const MinioDisks& disks);

@@ -75,12 +75,6 @@ struct StoredVersion {
 
 // An entry that cannot be read, or that Ballast would refuse, has an obstacle.
 History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
-                  const minio::MasterKeys& master_keys);
-// The same without a master key.
-History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key);
-
-// Responds to GET or HEAD of `request.stored`: the version, a range or a part of it, its tags, its
-// retention, its legal hold or its ACL.
-absl::StatusOr<std::unique_ptr<HttpResponse>> OpenVersion(const StoreRequest& request);
+                  const minio::MasterKeys& master_keys = "");
 
 }  // namespace ballast::s3::importer

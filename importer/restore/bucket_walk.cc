@@ -58,6 +58,7 @@ struct Step {
 using replication::RemoteEntry;
 using replication::SourceEntry;
 
+// Finds the history that the new store gets, oldest first. What cannot come back is in the tally.
 class StepFinder {
  public:
   StepFinder(const BucketPass& pass, const ListedKey& key)
@@ -242,11 +243,6 @@ class StepFinder {
   const replication::KeyRules rules_;
   std::vector<Step> steps_;
 };
-
-// The history that the new store gets, oldest first. What cannot come back is in the tally.
-absl::StatusOr<std::vector<Step>> FindSteps(const BucketPass& pass, const ListedKey& key) {
-  return StepFinder(pass, key).Run();
-}
 
 using s3::importer::Headers;
 using s3::importer::StoreRequest;
@@ -512,7 +508,7 @@ absl::StatusOr<bool> VisitKey(const BucketPass& pass, Walk walk, ListedKey& key)
     if (key.remote.empty() && !key.state.live.empty() && pass.traits.versioned) {
       ASSIGN_OR_RETURN(key.remote, pass.link.List(pass.traits, pass.link.NameOf(key.key)));
     }
-    ASSIGN_OR_RETURN(steps, FindSteps(pass, key));
+    ASSIGN_OR_RETURN(steps, StepFinder(pass, key).Run());
     return absl::OkStatus();
   }));
   if (steps.empty()) return false;

@@ -46,8 +46,80 @@ std::string QuotedInContext(absl::string_view text) {
   return absl::StrReplaceAll(quoted, {{"\u2028", "\\u2028"}, {"\u2029", "\\u2029"}}) + '"';
 }
 
+// The exact bytes that a data key is bound to.
+std::string ContextText(const KeyContext& context) {
+  std::string members;
+  for (const auto& [name, value] : context) {
+    absl::StrAppend(&members, members.empty() ? "" : ",", QuotedInContext(name), ":",
+                    QuotedInContext(value));
+  }
+  return absl::StrCat("{", members, "}");
+}
+
 std::string StringMember(const nlohmann::json& object, const char* name) {
   return object.contains(name) && object[name].is_string() ? object[name].get<std::string>() : "";
+}
+
+// The values are those of the format.
+enum class Aead : uint8_t { kAes256Gcm = 0, kChaCha20Poly1305 = 1 };
+
+constexpr size_t kAeadNonceBytes = 12;
+constexpr size_t kAeadTagBytes = 16;
+
+// `sealed` ends with its tag. False, and `plain` must not be used, unless it is authentic.
+[[nodiscard]] bool OpenAead(Aead cipher, absl::string_view key, absl::string_view nonce,
+                            absl::string_view associated, absl::string_view sealed,
+                            std::string& plain) {
+  if (key.size() != kCipherKeyBytes || nonce.size() != kAeadNonceBytes ||
+      sealed.size() < kAeadTagBytes) {
+    return false;
+  }
+  const std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)> context(
+      EVP_CIPHER_CTX_new(), EVP_CIPHER_CTX_free);
+  const auto in = [](absl::string_view text) {
+    return reinterpret_cast<const uint8_t*>(text.data());
+  };
+  const EVP_CIPHER* const algorithm =
+      cipher == Aead::kAes256Gcm ? EVP_aes_256_gcm() : EVP_chacha20_poly1305();
+  CHECK(EVP_DecryptInit_ex(context.get(), algorithm, nullptr, in(key), in(nonce)) == 1);
+  int unused = 0;
+  const auto update = [&](absl::string_view text, uint8_t* to) {
+    return text.empty() || EVP_DecryptUpdate(context.get(), to, &unused, in(text),
+                                             static_cast<int>(text.size())) == 1;
+  };
+  plain.resize(sealed.size() - kAeadTagBytes);
+  auto* const out = reinterpret_cast<uint8_t*>(plain.data());
+  std::string tag(sealed.substr(plain.size()));
+  return update(associated, nullptr) && update(sealed.substr(0, plain.size()), out) &&
+         EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_SET_TAG, kAeadTagBytes, tag.data()) ==
+             1 &&
+         EVP_DecryptFinal_ex(context.get(), out, &unused) == 1;
+}
+
+// Requires: a key of 32 bytes and an input of 16.
+// OpenSSL has only the cipher, whose blocks end with an addition that this function omits.
+std::string HChaCha20(absl::string_view key, absl::string_view input) {
+  const std::string initial = absl::StrCat("expand 32-byte k", key, input);
+  std::array<uint32_t, 16> x = {};
+  for (size_t i = 0; i < x.size(); ++i) x[i] = LittleEndian(initial.substr(4 * i, 4));
+  for (size_t round = 0; round < 20; ++round) {
+    for (size_t column = 0; column < 4; ++column) {
+      const auto word = [&](size_t row) -> uint32_t& {
+        return x[4 * row + (column + row * (round % 2)) % 4];
+      };
+      for (const auto& [first, second] : {std::pair(16, 12), std::pair(8, 7)}) {
+        word(0) += word(1);
+        word(3) = std::rotl(word(3) ^ word(0), first);
+        word(2) += word(3);
+        word(1) = std::rotl(word(1) ^ word(2), second);
+      }
+    }
+  }
+  std::string derived;
+  for (const size_t i : {0, 1, 2, 3, 12, 13, 14, 15}) {
+    for (const int shift : {0, 8, 16, 24}) derived += static_cast<char>(x[i] >> shift);
+  }
+  return derived;
 }
 
 // Empty unless `master` has wrapped it.
@@ -109,40 +181,6 @@ std::string FromBase64(absl::string_view text) {
   return absl::Base64Unescape(text, &bytes) ? bytes : "";
 }
 
-std::string ContextText(const KeyContext& context) {
-  std::string members;
-  for (const auto& [name, value] : context) {
-    absl::StrAppend(&members, members.empty() ? "" : ",", QuotedInContext(name), ":",
-                    QuotedInContext(value));
-  }
-  return absl::StrCat("{", members, "}");
-}
-
-// OpenSSL has only the cipher, whose blocks end with an addition that this function omits.
-std::string HChaCha20(absl::string_view key, absl::string_view input) {
-  const std::string initial = absl::StrCat("expand 32-byte k", key, input);
-  std::array<uint32_t, 16> x = {};
-  for (size_t i = 0; i < x.size(); ++i) x[i] = LittleEndian(initial.substr(4 * i, 4));
-  for (size_t round = 0; round < 20; ++round) {
-    for (size_t column = 0; column < 4; ++column) {
-      const auto word = [&](size_t row) -> uint32_t& {
-        return x[4 * row + (column + row * (round % 2)) % 4];
-      };
-      for (const auto& [first, second] : {std::pair(16, 12), std::pair(8, 7)}) {
-        word(0) += word(1);
-        word(3) = std::rotl(word(3) ^ word(0), first);
-        word(2) += word(3);
-        word(1) = std::rotl(word(1) ^ word(2), second);
-      }
-    }
-  }
-  std::string derived;
-  for (const size_t i : {0, 1, 2, 3, 12, 13, 14, 15}) {
-    for (const int shift : {0, 8, 16, 24}) derived += static_cast<char>(x[i] >> shift);
-  }
-  return derived;
-}
-
 absl::StatusOr<std::string> OpenDataKey(const MasterKeys& keys, absl::string_view key_id,
                                         const std::string& sealed, const KeyContext& context) {
   if (absl::StartsWith(sealed, "vault:v"))
@@ -179,8 +217,6 @@ absl::StatusOr<SealedFile> OpenFileHeader(absl::string_view kms_secret_key, absl
 
 namespace {
 
-constexpr size_t kAeadNonceBytes = 12;
-constexpr size_t kAeadTagBytes = 16;
 constexpr size_t kPackageHeaderBytes = 16;
 constexpr size_t kPackagePlainBytes = KiB(64);
 constexpr char kDareVersion = 0x20;
@@ -227,34 +263,6 @@ class DareStream {
 };
 
 }  // namespace
-
-bool OpenAead(Aead cipher, absl::string_view key, absl::string_view nonce,
-              absl::string_view associated, absl::string_view sealed, std::string& plain) {
-  if (key.size() != kCipherKeyBytes || nonce.size() != kAeadNonceBytes ||
-      sealed.size() < kAeadTagBytes) {
-    return false;
-  }
-  const std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)> context(
-      EVP_CIPHER_CTX_new(), EVP_CIPHER_CTX_free);
-  const auto in = [](absl::string_view text) {
-    return reinterpret_cast<const uint8_t*>(text.data());
-  };
-  const EVP_CIPHER* const algorithm =
-      cipher == Aead::kAes256Gcm ? EVP_aes_256_gcm() : EVP_chacha20_poly1305();
-  CHECK(EVP_DecryptInit_ex(context.get(), algorithm, nullptr, in(key), in(nonce)) == 1);
-  int unused = 0;
-  const auto update = [&](absl::string_view text, uint8_t* to) {
-    return text.empty() || EVP_DecryptUpdate(context.get(), to, &unused, in(text),
-                                             static_cast<int>(text.size())) == 1;
-  };
-  plain.resize(sealed.size() - kAeadTagBytes);
-  auto* const out = reinterpret_cast<uint8_t*>(plain.data());
-  std::string tag(sealed.substr(plain.size()));
-  return update(associated, nullptr) && update(sealed.substr(0, plain.size()), out) &&
-         EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_SET_TAG, kAeadTagBytes, tag.data()) ==
-             1 &&
-         EVP_DecryptFinal_ex(context.get(), out, &unused) == 1;
-}
 
 ByteStream Decrypted(std::string key, ByteStream stored) {
   return DareStream(std::move(key), std::move(stored));

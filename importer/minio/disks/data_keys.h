@@ -36,11 +36,6 @@ struct MasterKeys {
 bool IsVaultFailure(const absl::Status& status);
 
 using KeyContext = std::map<std::string, std::string>;
-// The exact bytes that a data key is bound to.
-std::string ContextText(const KeyContext& context);
-
-// Requires: a key of 32 bytes and an input of 16.
-std::string HChaCha20(absl::string_view key, absl::string_view input);
 
 // UNIMPLEMENTED, naming `key_id`, if no key opens `sealed`; or see IsVaultFailure.
 absl::StatusOr<std::string> OpenDataKey(const MasterKeys& keys, absl::string_view key_id,
@@ -63,14 +58,6 @@ std::string FromBase64(absl::string_view text);
 // MinIO's encrypted streams, DARE 2.0 (docs/internals/formats/minio_disk.md#encryption). Pure.
 
 inline constexpr size_t kCipherKeyBytes = 32;
-
-// The values are those of the format.
-enum class Aead : uint8_t { kAes256Gcm = 0, kChaCha20Poly1305 = 1 };
-
-// `sealed` ends with its tag. False, and `plain` must not be used, unless it is authentic.
-[[nodiscard]] bool OpenAead(Aead cipher, absl::string_view key, absl::string_view nonce,
-                            absl::string_view associated, absl::string_view sealed,
-                            std::string& plain);
 
 // Yields only authentic packages, and fails if the stream ends before its last one. DATA_LOSS.
 ByteStream Decrypted(std::string key, ByteStream stored);

@@ -87,10 +87,6 @@ absl::Status CheckPools(size_t found, Deployment& deployment) {
 
 }  // namespace
 
-absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths) {
-  return OpenDeployment(paths, nullptr);
-}
-
 absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths, DiskFiles* files) {
   Deployment deployment;
   deployment.files = files;

@@ -30,13 +30,12 @@ struct Deployment {
   DiskFiles* files = nullptr;
 };
 
-// `paths` may be in any order.
+// `paths` may be in any order. `files` outlives the result and all that is loaded from it.
 //   FAILED_PRECONDITION   no disk, another format, disks of two deployments, too few disks of a set, or a
 //                         missing pool
 //   PERMISSION_DENIED, UNAVAILABLE
-absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths);
-// The same through `files`, which outlives the result and all that is loaded from it.
-absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths, DiskFiles* files);
+absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths,
+                                          DiskFiles* files = nullptr);
 
 // Only the sets of these disks, of which one each suffices. Their versions can be listed, but not read,
 // and damage does not show.

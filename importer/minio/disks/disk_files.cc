@@ -17,13 +17,102 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
-#include "importer/minio/disks/key_walker.h"
+#include "importer/minio/disks/stored_key.h"
 
 namespace ballast::s3::importer::minio {
 namespace {
 
 constexpr uint64_t kBytesPerStatBlock = 512;
 constexpr uint64_t kPartReadAheadBytes = KiB(512);
+
+absl::Status DirectoryError(int error, const std::string& path) {
+  const std::string text =
+      absl::StrCat("cannot list ", path, ": ", std::generic_category().message(error));
+  if (error == ENOENT || error == ENOTDIR) return absl::NotFoundError(text);
+  if (error == EACCES || error == EPERM) return absl::PermissionDeniedError(text);
+  if (error == EMFILE || error == ENFILE || error == ENOMEM) return absl::UnavailableError(text);
+  return absl::DataLossError(text);
+}
+
+struct CloseDirectory {
+  void operator()(DIR* stream) const { ::closedir(stream); }
+};
+
+absl::StatusOr<Directory> ReadDirectory(const std::string& path) {
+  const std::unique_ptr<DIR, CloseDirectory> stream(::opendir(path.c_str()));
+  if (stream == nullptr) return DirectoryError(errno, path);
+  Directory directory;
+  while (true) {
+    errno = 0;
+    const dirent* entry = ::readdir(stream.get());
+    if (entry == nullptr) break;
+    const absl::string_view name = entry->d_name;
+    if (name == "." || name == "..") continue;
+    bool is_directory = entry->d_type == DT_DIR;
+    if (entry->d_type == DT_UNKNOWN) {
+      struct stat facts = {};
+      if (::fstatat(::dirfd(stream.get()), entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0) {
+        if (errno == ENOENT) continue;
+        break;
+      }
+      is_directory = S_ISDIR(facts.st_mode);
+    }
+    (is_directory ? directory.subdirectories : directory.files).emplace(name);
+  }
+  if (errno != 0) return DirectoryError(errno, path);
+  return directory;
+}
+
+absl::Status RemoveDataDirectory(const std::string& path) {
+  const absl::StatusOr<Directory> listing = ReadDirectory(path);
+  if (absl::IsNotFound(listing.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(listing.status());
+  for (const std::string& name : listing->files) {
+    if (absl::StartsWith(name, "part.") || name == "xl.meta.bkp") {
+      RETURN_IF_ERROR(PosixFileSystem().Remove(JoinPath(path, name)));
+    }
+  }
+  ::rmdir(path.c_str());  // stays if it has anything else
+  return absl::OkStatus();
+}
+
+absl::Status SyncWholeDisk(const std::string& disk) {
+  const int descriptor = ::open(disk.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (descriptor < 0) return absl::UnavailableError("cannot open " + disk);
+  const bool synced = ::syncfs(descriptor) == 0;
+  ::close(descriptor);
+  return synced ? absl::OkStatus() : absl::InternalError("cannot sync " + disk);
+}
+
+// A step from kMayRemove on, on this machine.
+absl::Status RunRemovalStep(const FileStep& step) {
+  FileSystem& fs = PosixFileSystem();
+  const std::string mark = JoinPath(step.path, kConsumedMetaFile);
+  switch (step.kind) {
+    case FileStep::kMayRemove:
+      if (::access(step.path.c_str(), W_OK) == 0) return absl::OkStatus();
+      return absl::PermissionDeniedError(
+          "cannot delete MinIO's files: this user may not write to " + step.path);
+    case FileStep::kSync:
+      return SyncWholeDisk(step.path);
+    case FileStep::kMark: {
+      const absl::Status status = fs.Rename(JoinPath(step.path, kMetaFile), mark);
+      return absl::IsNotFound(status) && fs.Exists(mark).value_or(false) ? absl::OkStatus()
+                                                                         : status;
+    }
+    case FileStep::kRemoveParts:
+      return RemoveDataDirectory(step.path);
+    case FileStep::kRemoveMark: {
+      const absl::Status status = fs.Remove(mark);
+      return absl::IsNotFound(status) ? absl::OkStatus() : status;
+    }
+    case FileStep::kRemoveIfEmpty:
+      ::rmdir(step.path.c_str());
+      return absl::OkStatus();
+    default:
+      return absl::InvalidArgumentError("the step is not part of a removal");
+  }
+}
 
 absl::Status RunLocalStep(const FileStep& step, FileResult& result) {
   if (step.kind == FileStep::kList) {
@@ -118,48 +207,6 @@ absl::StatusOr<size_t> PartFile::ReadAt(uint64_t offset, size_t bytes, char* out
     ahead_offset_ = offset;
   }
   return ahead_.copy(out, bytes, offset - ahead_offset_);
-}
-
-namespace {
-
-absl::Status DirectoryError(int error, const std::string& path) {
-  const std::string text =
-      absl::StrCat("cannot list ", path, ": ", std::generic_category().message(error));
-  if (error == ENOENT || error == ENOTDIR) return absl::NotFoundError(text);
-  if (error == EACCES || error == EPERM) return absl::PermissionDeniedError(text);
-  if (error == EMFILE || error == ENFILE || error == ENOMEM) return absl::UnavailableError(text);
-  return absl::DataLossError(text);
-}
-
-struct CloseDirectory {
-  void operator()(DIR* stream) const { ::closedir(stream); }
-};
-
-}  // namespace
-
-absl::StatusOr<Directory> ReadDirectory(const std::string& path) {
-  const std::unique_ptr<DIR, CloseDirectory> stream(::opendir(path.c_str()));
-  if (stream == nullptr) return DirectoryError(errno, path);
-  Directory directory;
-  while (true) {
-    errno = 0;
-    const dirent* entry = ::readdir(stream.get());
-    if (entry == nullptr) break;
-    const absl::string_view name = entry->d_name;
-    if (name == "." || name == "..") continue;
-    bool is_directory = entry->d_type == DT_DIR;
-    if (entry->d_type == DT_UNKNOWN) {
-      struct stat facts = {};
-      if (::fstatat(::dirfd(stream.get()), entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0) {
-        if (errno == ENOENT) continue;
-        break;
-      }
-      is_directory = S_ISDIR(facts.st_mode);
-    }
-    (is_directory ? directory.subdirectories : directory.files).emplace(name);
-  }
-  if (errno != 0) return DirectoryError(errno, path);
-  return directory;
 }
 
 bool IsDiskFault(const absl::Status& status) {

@@ -21,8 +21,6 @@ struct Directory {
   std::set<std::string> files;           // all other entries
 };
 
-absl::StatusOr<Directory> ReadDirectory(const std::string& path);
-
 // Whether an error concerns one disk's data, so that other disks may make up for it. Missing
 // permissions and resources do not: they must never be taken for lost data.
 bool IsDiskFault(const absl::Status& status);

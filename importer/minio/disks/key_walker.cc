@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "importer/minio/disks/key_walker.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <set>
 #include <string>
@@ -96,60 +93,6 @@ absl::StatusOr<std::shared_ptr<const StoredKey>> KeyWalker::Next() {
     }
   }
   return nullptr;
-}
-
-namespace {
-
-absl::Status RemoveDataDirectory(const std::string& path) {
-  const absl::StatusOr<Directory> listing = ReadDirectory(path);
-  if (absl::IsNotFound(listing.status())) return absl::OkStatus();
-  RETURN_IF_ERROR(listing.status());
-  for (const std::string& name : listing->files) {
-    if (absl::StartsWith(name, "part.") || name == "xl.meta.bkp") {
-      RETURN_IF_ERROR(PosixFileSystem().Remove(JoinPath(path, name)));
-    }
-  }
-  ::rmdir(path.c_str());  // stays if it has anything else
-  return absl::OkStatus();
-}
-
-absl::Status SyncWholeDisk(const std::string& disk) {
-  const int descriptor = ::open(disk.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (descriptor < 0) return absl::UnavailableError("cannot open " + disk);
-  const bool synced = ::syncfs(descriptor) == 0;
-  ::close(descriptor);
-  return synced ? absl::OkStatus() : absl::InternalError("cannot sync " + disk);
-}
-
-}  // namespace
-
-absl::Status RunRemovalStep(const FileStep& step) {
-  FileSystem& fs = PosixFileSystem();
-  const std::string mark = JoinPath(step.path, kConsumedMetaFile);
-  switch (step.kind) {
-    case FileStep::kMayRemove:
-      if (::access(step.path.c_str(), W_OK) == 0) return absl::OkStatus();
-      return absl::PermissionDeniedError(
-          "cannot delete MinIO's files: this user may not write to " + step.path);
-    case FileStep::kSync:
-      return SyncWholeDisk(step.path);
-    case FileStep::kMark: {
-      const absl::Status status = fs.Rename(JoinPath(step.path, kMetaFile), mark);
-      return absl::IsNotFound(status) && fs.Exists(mark).value_or(false) ? absl::OkStatus()
-                                                                         : status;
-    }
-    case FileStep::kRemoveParts:
-      return RemoveDataDirectory(step.path);
-    case FileStep::kRemoveMark: {
-      const absl::Status status = fs.Remove(mark);
-      return absl::IsNotFound(status) ? absl::OkStatus() : status;
-    }
-    case FileStep::kRemoveIfEmpty:
-      ::rmdir(step.path.c_str());
-      return absl::OkStatus();
-    default:
-      return absl::InvalidArgumentError("the step is not part of a removal");
-  }
 }
 
 absl::Status CheckNoStaleVersions(const StoredKey& stored) {

@@ -68,7 +68,4 @@ absl::Status RemoveKey(const StoredKey& stored);
 absl::Status MarkKey(const StoredKey& stored);
 absl::Status RemoveMarkedKey(const StoredKey& stored);
 
-// A step from kMayRemove on, on this machine.
-absl::Status RunRemovalStep(const FileStep& step);
-
 }  // namespace ballast::s3::importer::minio

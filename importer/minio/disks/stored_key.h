@@ -59,12 +59,6 @@ struct Versions {
 // result refers to their files.
 Versions ResolveSet(absl::Span<const DiskCopy* const> copies, size_t set_size, size_t absent);
 
-// The versions of the first readable copy, without shards, as if the other disks agreed.
-Versions ResolvePartialSet(absl::Span<const DiskCopy* const> copies);
-
-// Counts the remains of deletions among the stale versions, as MinIO does.
-void DropDangling(Versions& found);
-
 // Adds what another pool has of the same key. Of two versions with one id, the newer stays.
 void MergeVersions(Versions more, Versions& all);
 
