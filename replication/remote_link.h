@@ -79,9 +79,6 @@ class RemoteLink {
   absl::Status AddEncryption(const std::string& key, const s3::importer::Headers& mode,
                              s3::importer::Headers& headers);
 
-  // If set, no condition is sent to another kind of store, whatever `limitations` says.
-  std::atomic<bool> lacks_conditions = false;
-
  private:
   enum class Support { kUnknown, kYes, kNo };
 

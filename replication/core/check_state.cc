@@ -127,20 +127,18 @@ bool HasElapsed(uint64_t since_unix_ms, uint64_t duration_ms, uint64_t now_unix_
 
 uint64_t Excess(uint64_t value, uint64_t limit) { return value - std::min(value, limit); }
 
-uint64_t PiecesOf(uint64_t total, uint64_t piece) { return (total + piece - 1) / piece; }
-
 // Counts the blocks of all versions, and starts again after the last.
 std::vector<DataRange> BlockAt(const std::vector<DataRange>& versions, uint64_t block_bytes,
                                uint64_t index) {
   uint64_t total = 0;
-  for (const DataRange& version : versions) total += PiecesOf(version.size, block_bytes);
+  for (const DataRange& version : versions) total += CeilDiv(version.size, block_bytes);
   index %= std::max<uint64_t>(total, 1);
   for (const DataRange& version : versions) {
     const uint64_t offset = index * block_bytes;
     if (offset < version.size) {
       return {DataRange{version.generation, offset, std::min(block_bytes, version.size - offset)}};
     }
-    index -= PiecesOf(version.size, block_bytes);
+    index -= CeilDiv(version.size, block_bytes);
   }
   return {};
 }
@@ -176,8 +174,8 @@ std::vector<DataRange> PlanSample(const CheckState& state, const s3::CheckBudget
       std::min(budget.requests / kRequestsPerSample / shares, share_bytes / kSampleBytesMin), 1);
   const uint64_t expected_keys = state.last.keys == 0 ? quota : state.last.keys;
   // Beyond the expected keys the sample thins out so fast that it stays near the quota.
-  const uint64_t excess = PiecesOf(state.current.keys + 1, std::max(expected_keys, quota));
-  const uint64_t stride = PiecesOf(expected_keys, quota) * excess * excess;
+  const uint64_t excess = CeilDiv(state.current.keys + 1, std::max(expected_keys, quota));
+  const uint64_t stride = CeilDiv(expected_keys, quota) * excess * excess;
   const uint64_t turn = ComputeCrc32c(key).value + state.pass;
   if (turn % std::max<uint64_t>(stride, 1) != 0) return {};
   const uint64_t block_bytes = std::bit_floor(std::clamp<uint64_t>(

@@ -105,11 +105,6 @@ class KeyStores {
   }
   // Gives a replica the ACL, tags and lock that the version has now.
   virtual absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) = 0;
-  // The same for only the owner and the ACL, in stores that have them.
-  virtual absl::Status UpdateAccess(const v1::ObjectInfo& /*version*/,
-                                    const std::string& /*version_id*/) {
-    return absl::OkStatus();
-  }
   // Aborts the multipart upload that this or an earlier attempt has left incomplete, if there is one. It fails only if
   // that is worth another attempt.
   virtual absl::Status AbortUpload() = 0;

@@ -77,14 +77,13 @@ bool IsBucketFailure(const absl::Status& status) {
          (absl::IsInvalidArgument(status) && s3::importer::HttpStatusOf(status) == 507);
 }
 
-KeyRequests::KeyRequests(const Context& context, const RemoteTraits& traits, uint64_t target,
+KeyRequests::KeyRequests(const RequestContext& context, const RemoteTraits& traits, uint64_t target,
                          const v1::PendingKey& key)
     : context_(context),
       traits_(traits),
       key_(key.key()),
       name_(context.link.NameOf(key_)),
-      pending_upload_({context.client, context.link, context.cancel, context.admit, traits}, target,
-                      key) {}
+      pending_upload_(context, traits, target, key) {}
 
 absl::StatusOr<std::vector<v1::ObjectInfo>> KeyRequests::ListSource() {
   auto entries = ListSourceKey(context_.client, key_, context_.cancel);
@@ -123,8 +122,7 @@ Headers KeyRequests::ConditionOn(const RemoteEntry* newest) const {
   if (traits_.is_ballast()) {
     headers[s3::kIfNewestHeader] = newest == nullptr ? s3::kNoEntry : newest->version_id;
     if (!is_version || newest->version_id != kNullVersionId) return headers;
-  } else if (context_.link.lacks_conditions ||
-             context_.link.limitations().lacks().contains(Limitation::kConditions)) {
+  } else if (context_.link.limitations().lacks().contains(Limitation::kConditions)) {
     return headers;
   }
   if (is_version) {
@@ -416,9 +414,10 @@ LoggedUpload LoggedUpload::Parse(const std::string& text, const std::string& buc
   return {id.substr(kFingerprintDigits + 1), id.substr(0, kFingerprintDigits)};
 }
 
-PendingUpload::PendingUpload(const Context& context, uint64_t target, const v1::PendingKey& key)
-    : context_(context), target_(target), key_(key) {
-  LoggedUpload logged = LoggedUpload::Parse(key.upload(), context.traits.bucket_id);
+PendingUpload::PendingUpload(const RequestContext& context, const RemoteTraits& traits,
+                             uint64_t target, const v1::PendingKey& key)
+    : context_(context), traits_(traits), target_(target), key_(key) {
+  LoggedUpload logged = LoggedUpload::Parse(key.upload(), traits.bucket_id);
   id_ = std::move(logged.id);
   fingerprint_ = std::move(logged.fingerprint);
 }
@@ -459,7 +458,7 @@ absl::Status PendingUpload::Replace(const std::string& id, const std::string& fi
   if (!id.empty() && id != id_) RETURN_IF_ERROR(Abort());
   id_ = id;
   fingerprint_.clear();
-  std::string text = ReceiptText{id, context_.traits.bucket_id}.Text();
+  std::string text = ReceiptText{id, traits_.bucket_id}.Text();
   if (id.empty() || text.size() > kRemoteVersionIdBytesMax) return absl::OkStatus();
   if (!fingerprint.empty() && text.size() + kFingerprintDigits < kRemoteVersionIdBytesMax) {
     fingerprint_ = fingerprint;

@@ -27,20 +27,23 @@ struct LoggedUpload {
   std::string fingerprint;
 };
 
+// What the requests about one key need. It and everything in it outlive them.
+struct RequestContext {
+  client::Client& client;
+  s3::KeyRingStore& ring;
+  RemoteLink& link;
+  client::Cancellation& cancel;
+  // Called before each write to the destination, and with the bytes of each piece of a body. It may wait.
+  std::function<absl::Status(uint64_t bytes)> admit;
+  uint64_t piece_bytes;
+};
+
 // The one multipart upload that a pending key may have at the destination. It is logged with the key,
 // so any endpoint can continue or abort it. For one thread.
 class PendingUpload {
  public:
-  // Everything outlives it.
-  struct Context {
-    client::Client& client;
-    RemoteLink& link;
-    client::Cancellation& cancel;
-    const std::function<absl::Status(uint64_t bytes)>& admit;  // as in KeyRequests
-    const RemoteTraits& traits;
-  };
-
-  PendingUpload(const Context& context, uint64_t target, const v1::PendingKey& key);
+  PendingUpload(const RequestContext& context, const RemoteTraits& traits, uint64_t target,
+                const v1::PendingKey& key);
 
   // SendUpload, which continues the logged upload if it has the same fingerprint, and otherwise replaces it.
   absl::StatusOr<s3::importer::Uploaded> Send(s3::importer::Upload upload);
@@ -56,7 +59,8 @@ class PendingUpload {
   s3::importer::StoreRequest AbortRequest() const;
   absl::Status Replace(const std::string& id, const std::string& fingerprint);
 
-  const Context context_;
+  const RequestContext& context_;
+  const RemoteTraits& traits_;
   const uint64_t target_;
   const v1::PendingKey& key_;
   std::string id_;           // empty: there is none
@@ -69,18 +73,7 @@ class PendingUpload {
 // Failure: UNAVAILABLE and the errors of IsBucketFailure say nothing about the key.
 class KeyRequests final : public KeyStores {
  public:
-  // Everything outlives it.
-  struct Context {
-    client::Client& client;
-    s3::KeyRingStore& ring;
-    RemoteLink& link;
-    client::Cancellation& cancel;
-    // Called before each write to the destination, and with the bytes of each piece of a body. It may wait.
-    std::function<absl::Status(uint64_t bytes)> admit;
-    uint64_t piece_bytes;
-  };
-
-  KeyRequests(const Context& context, const RemoteTraits& traits, uint64_t target,
+  KeyRequests(const RequestContext& context, const RemoteTraits& traits, uint64_t target,
               const v1::PendingKey& key);
 
   absl::StatusOr<std::vector<v1::ObjectInfo>> ListSource() override;
@@ -94,7 +87,6 @@ class KeyRequests final : public KeyStores {
   absl::Status Remove(const std::string& version_id) override;
   absl::Status Retain(const RemoteEntry& entry) override;
   absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) override;
-  absl::Status UpdateAccess(const v1::ObjectInfo& version, const std::string& version_id) override;
   absl::Status AbortUpload() override { return pending_upload_.Abort(); }
 
   PendingUpload& pending_upload() { return pending_upload_; }
@@ -116,12 +108,14 @@ class KeyRequests final : public KeyStores {
                                                          const RemoteEntry* newest,
                                                          const v1::ObjectInfo* marker);
   absl::Status CheckObjectLock();
+  // As Update, for only the owner and the ACL, in stores that have them.
+  absl::Status UpdateAccess(const v1::ObjectInfo& version, const std::string& version_id);
   // For a store that takes no entries.
   absl::Status MakePrivate(const s3::importer::StoreRequest& replica);
   absl::Status UpdateTags(const v1::ObjectInfo& version, const s3::importer::StoreRequest& replica);
   absl::Status UpdateLock(const v1::ObjectInfo& version, const s3::importer::StoreRequest& replica);
 
-  const Context& context_;
+  const RequestContext& context_;
   const RemoteTraits& traits_;
   const std::string& key_;  // with its bucket
   const std::string name_;

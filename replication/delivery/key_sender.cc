@@ -196,8 +196,8 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
     OnOutage(written);
     return std::nullopt;
   }
-  const KeyRequests::Context context{context_.client, context_.ring, link_,
-                                     cancel_,         admit,         context_.load.PieceBytes()};
+  const RequestContext context{context_.client, context_.ring, link_,
+                               cancel_,         admit,         context_.load.PieceBytes()};
   KeyRequests requests(context, *traits, binding.target.id, key);
   KeyRules rules = RulesOfKey(key.key(), binding.target, link_.source_id(), *traits);
   rules.promoted = binding.bucket.promoted;

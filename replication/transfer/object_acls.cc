@@ -17,6 +17,7 @@
 #include "catalog/protocol/xml.h"
 #include "common/base/status_macros.h"
 #include "replication/transfer/setting_documents.h"
+#include "replication/transfer/setting_requests.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -179,14 +180,9 @@ bool NamesKnownUsers(const BucketJob& job, const StoreReply& acl) {
 }
 
 absl::Status CopyOwnerAndGrants(const BucketJob& job, const StoreReply& acl) {
-  const auto put = [&job](Headers headers) {
-    StoreRequest request = job.Request().With("PUT", {{"acl", ""}});
-    request.headers = std::move(headers);
-    return job.destination.CallWithRetries(request).status();
-  };
   // Only an ACL that is set while the store owns the bucket publishes its objects.
   if (job.copies_acls && HeaderOf(acl.headers, kPublishesHeader) == "true") {
-    RETURN_IF_ERROR(put({{kAclName, kPublicRead}}));
+    RETURN_IF_ERROR(WriteSetting(job, "acl", "", {{kAclName, kPublicRead}}));
   }
   const std::string owner = ParseListedAcl(acl.body).owner;
   if (job.acls.users.contains(owner)) {
@@ -195,7 +191,7 @@ absl::Status CopyOwnerAndGrants(const BucketJob& job, const StoreReply& acl) {
     if (!assigned.ok()) job.report.AddNote(job.bucket, "owner", std::string(assigned.message()));
   }
   ++job.report.counts.settings;
-  return put(GrantHeaders(job, acl.body, "ACL"));
+  return WriteSetting(job, "acl", "", GrantHeaders(job, acl.body, "ACL"));
 }
 
 absl::StatusOr<bool> RevokeBucketGrants(const BucketJob& job, bool with_owner) {
