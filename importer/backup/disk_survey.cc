@@ -74,6 +74,7 @@ absl::StatusOr<std::string> ReadServerId(FileSystem& fs, const std::string& dire
   return server_id;
 }
 
+// A chunk that was being moved is listed twice.
 absl::StatusOr<std::vector<ChunkHandle>> ListChunks(FileSystem& fs, const std::string& directory,
                                                     absl::string_view cluster_id) {
   const chunkserver::StoreLayout layout(directory);
@@ -90,9 +91,6 @@ absl::StatusOr<std::vector<ChunkHandle>> ListChunks(FileSystem& fs, const std::s
       }
     }
   }
-  // A chunk that was being moved has two copies.
-  std::sort(handles.begin(), handles.end());
-  handles.erase(std::unique(handles.begin(), handles.end()), handles.end());
   return handles;
 }
 

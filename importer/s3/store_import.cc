@@ -74,15 +74,22 @@ absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucke
   return 0;
 }
 
+// In a dry run, the bucket need not exist. Requires: the job has an admin API.
+absl::StatusOr<api::Bucket> ReadDestinationBucket(const StoreJob& job, const std::string& bucket) {
+  api::GetBucketRequest get;
+  get.set_bucket(bucket);
+  api::Bucket found;
+  const absl::Status status = job.admin(get, found);
+  if (!job.options.dry_run) RETURN_IF_ERROR(status);
+  return found;
+}
+
 absl::Status CopyQuota(const StoreJob& job, const std::string& bucket, NativeSettings& native) {
   ASSIGN_OR_RETURN(const uint64_t bytes, ReadQuota(job, bucket, native));
   if (bytes == 0) return absl::OkStatus();
   api::Bucket found;
   if (job.admin != nullptr) {
-    api::GetBucketRequest get;
-    get.set_bucket(bucket);
-    const absl::Status status = job.admin(get, found);
-    if (!job.options.dry_run) RETURN_IF_ERROR(status);
+    ASSIGN_OR_RETURN(found, ReadDestinationBucket(job, bucket));
   } else if (!job.options.dry_run) {
     return absl::FailedPreconditionError(absl::StrCat(
         "--destination-key cannot set it; run 'ballast bucket quota ", bucket, " ", bytes, "'"));
@@ -105,12 +112,7 @@ absl::Status CopyUndoWindow(const StoreJob& job, const std::string& bucket, uint
         absl::StrCat("--destination-key cannot set it; run 'ballast bucket undo ", bucket, " ",
                      window_ms / 1000, "s'"));
   }
-  api::GetBucketRequest get;
-  get.set_bucket(bucket);
-  api::Bucket found;
-  if (const absl::Status status = job.admin(get, found); !job.options.dry_run) {
-    RETURN_IF_ERROR(status);
-  }
+  ASSIGN_OR_RETURN(const api::Bucket found, ReadDestinationBucket(job, bucket));
   if (found.has_undo() && !found.undo().is_default()) {
     if (found.undo().window_ms() == window_ms) return absl::OkStatus();
     if (!job.options.force_settings) return DifferentSettingError();
@@ -133,12 +135,7 @@ absl::Status CopyRateLimits(const StoreJob& job, const std::string& bucket,
                                                       admin::LimitsText(set.limits()),
                                                       " with 'ballast bucket limit'"));
   }
-  api::GetBucketRequest get;
-  get.set_bucket(bucket);
-  api::Bucket found;
-  if (const absl::Status status = job.admin(get, found); !job.options.dry_run) {
-    RETURN_IF_ERROR(status);
-  }
+  ASSIGN_OR_RETURN(api::Bucket found, ReadDestinationBucket(job, bucket));
   if (admin::MergeLimits(found.limits()) == limits) return absl::OkStatus();
   if (found.has_limits() && !job.options.force_settings) return DifferentSettingError();
   if (!job.options.dry_run) RETURN_IF_ERROR(job.admin(set, found));
@@ -160,12 +157,7 @@ absl::Status CopyCompression(const StoreJob& job, const std::string& bucket) {
         absl::StrCat("--destination-key cannot set it; run 'ballast bucket compression ", bucket,
                      " ", set.compression(), "'"));
   }
-  api::GetBucketRequest get;
-  get.set_bucket(bucket);
-  api::Bucket found;
-  if (const absl::Status status = job.admin(get, found); !job.options.dry_run) {
-    RETURN_IF_ERROR(status);
-  }
+  ASSIGN_OR_RETURN(api::Bucket found, ReadDestinationBucket(job, bucket));
   if (found.compression() == set.compression()) return absl::OkStatus();
   if (found.has_compression() && !job.options.force_settings) return DifferentSettingError();
   if (!job.options.dry_run) RETURN_IF_ERROR(job.admin(set, found));
