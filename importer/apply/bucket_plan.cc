@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "importer/apply/bucket_plan.h"
 
-#include <algorithm>
 #include <optional>
 #include <pugixml.hpp>
 #include <set>

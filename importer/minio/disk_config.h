@@ -4,13 +4,11 @@
 #include <atomic>
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/string_view.h"
 #include "admin/minio/iam_archive.h"
 #include "catalog/config/minio_config.h"
 #include "catalog/keys/vault/vault_wrapping.h"

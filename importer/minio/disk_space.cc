@@ -7,7 +7,6 @@
 #include <deque>
 #include <functional>
 #include <future>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>

@@ -36,6 +36,10 @@ constexpr uint64_t kSampleBytesMin = MiB(1);
 constexpr uint64_t kSampleBytesMax = MiB(16);  // of one version
 constexpr double kLogsOfStore = 2;
 
+constexpr absl::Duration kHeadroomMeasureInterval = absl::Seconds(1);
+// In the log, in a table and in its compaction.
+constexpr double kWritesOfMetadata = 3;
+
 // A dry run does not learn what the destination refuses.
 absl::Status NoteRefusedSettings(const BucketJob& job) {
   for (const char* name : {"tagging", "lifecycle", "policy"}) {
@@ -251,14 +255,6 @@ absl::StatusOr<DiskCheck> CheckDisks(const MinioDisks& disks, const PlannedStore
                                                            : minio::OpenSomeDisks(disks.paths));
   return DiskChecker(disks, planned, deployment).Run();
 }
-
-namespace {
-
-constexpr absl::Duration kHeadroomMeasureInterval = absl::Seconds(1);
-// In the log, in a table and in its compaction.
-constexpr double kWritesOfMetadata = 3;
-
-}  // namespace
 
 void ReserveHeadroom(DestinationSpace& space) {
   for (Volume& volume : space.volumes)

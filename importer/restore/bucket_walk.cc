@@ -16,7 +16,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/documents/encryption_setting.h"
 #include "catalog/documents/tags.h"

@@ -2,11 +2,9 @@
 #include "importer/restore/job.h"
 
 #include <map>
-#include <optional>
 #include <set>
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/printable.h"

@@ -14,7 +14,6 @@
 #include "absl/synchronization/mutex.h"
 #include "admin/contract.h"
 #include "admin/rate_limits.h"
-#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/objects/buckets.h"
 #include "importer/s3/identity_import.h"

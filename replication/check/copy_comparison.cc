@@ -33,7 +33,6 @@
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
 #include "protos/object_info.pb.h"
-#include "replication/check/check_records.h"
 #include "replication/check/lost_copy.h"
 #include "replication/core/check_state.h"
 #include "replication/core/key_stores.h"

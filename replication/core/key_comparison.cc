@@ -2,7 +2,6 @@
 #include "replication/core/key_comparison.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>

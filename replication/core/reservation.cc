@@ -15,6 +15,11 @@ namespace {
 
 constexpr absl::Duration kRenewalInterval = absl::Seconds(1);
 
+constexpr uint64_t kLargeKeyBytesMin = MiB(4);
+constexpr size_t kQueuedKeysMax = 256;  // the request's limit bounds the fresh small ones
+constexpr absl::Duration kSweepPause = absl::Seconds(1);
+constexpr size_t kCursorFramingBytes = 32;
+
 }  // namespace
 
 bool Reservation::IsRenewalDue(SteadyTime now) const {
@@ -63,15 +68,6 @@ bool Reservation::Renew(const v1::FetchPendingKeysResponse& response, SteadyTime
   tenures_ = std::move(tenures);
   return true;
 }
-
-namespace {
-
-constexpr uint64_t kLargeKeyBytesMin = MiB(4);
-constexpr size_t kQueuedKeysMax = 256;  // the request's limit bounds the fresh small ones
-constexpr absl::Duration kSweepPause = absl::Seconds(1);
-constexpr size_t kCursorFramingBytes = 32;
-
-}  // namespace
 
 size_t QueueOf(const v1::PendingKey& key) {
   uint64_t bytes = 0;

@@ -43,6 +43,14 @@ constexpr absl::string_view kBucketFailureCodes[] = {
     "ExpiredToken",         "InvalidAccessKeyId", "NoSuchBucket",
     "RequestTimeTooSkewed", "PermanentRedirect",  "Unauthorized"};
 
+constexpr absl::Duration kAbortMax = absl::Seconds(2);  // it delays a shutdown
+// Once a key has failed so often, an upload that cannot be aborted no longer holds it back.
+constexpr uint32_t kAbortFailuresMax = 2;
+// After so many failures, an internal error of the destination may be due to the upload itself.
+constexpr uint32_t kFailuresPerUpload = 16;
+constexpr uint32_t kPartRetries = 5;  // 8 s in all
+constexpr size_t kFingerprintDigits = 32;
+
 // A version or an upload that was there a moment ago is a conflict. NOT_FOUND is reserved for the source.
 absl::Status WriteError(const absl::Status& status) {
   if (IsGoneFromSource(status)) return absl::NotFoundError(status.message());
@@ -392,18 +400,6 @@ absl::Status KeyRequests::UpdateLock(const v1::ObjectInfo& version, const StoreR
   }
   return absl::OkStatus();
 }
-
-namespace {
-
-constexpr absl::Duration kAbortMax = absl::Seconds(2);  // it delays a shutdown
-// Once a key has failed so often, an upload that cannot be aborted no longer holds it back.
-constexpr uint32_t kAbortFailuresMax = 2;
-// After so many failures, an internal error of the destination may be due to the upload itself.
-constexpr uint32_t kFailuresPerUpload = 16;
-constexpr uint32_t kPartRetries = 5;  // 8 s in all
-constexpr size_t kFingerprintDigits = 32;
-
-}  // namespace
 
 LoggedUpload LoggedUpload::Parse(const std::string& text, const std::string& bucket_id) {
   const ReceiptText logged = ReceiptText::Parse(text);

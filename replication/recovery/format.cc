@@ -34,6 +34,8 @@ constexpr size_t kDayDigits = 8;
 constexpr int kRecentGenerations = 3;
 constexpr int kDailyGenerations = 7;
 
+constexpr size_t kJournalPageBytes = MiB(4);
+
 std::string GenerationAt(absl::Time time) {
   return absl::FormatTime(kGenerationFormat, time, absl::UTCTimeZone());
 }
@@ -129,12 +131,6 @@ absl::Status OpenFile(const std::string& key, const std::string& name, absl::str
   }
   return content.ParseFromString(plain) ? absl::OkStatus() : damaged();
 }
-
-namespace {
-
-constexpr size_t kJournalPageBytes = MiB(4);
-
-}  // namespace
 
 JournalControl::JournalControl(client::Client& client, std::string destination)
     : records_(client, {.prefix = ".ballast/s3/recovery/journal/",

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/recovery/remote_files.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/string_view.h"
 #include "client/public/cancellation.h"
 #include "replication/transfer/http_client.h"
 #include "replication/transfer/listing_page.h"
