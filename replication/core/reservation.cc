@@ -112,7 +112,6 @@ void FetchCursors::FillRequest(const QueueLengths& queued, SteadyTime now,
 }
 
 void FetchCursors::Filter(QueueLengths queued, v1::FetchPendingKeysResponse& response) {
-  if (!response.supports_cursors()) *this = {};
   bool is_before_tail = false;
   if (kind_ != Kind::kHead) {
     for (const v1::PendingKey& key : response.keys()) {
@@ -129,8 +128,7 @@ void FetchCursors::Filter(QueueLengths queued, v1::FetchPendingKeysResponse& res
     const size_t queue = QueueOf(key);
     const size_t retried = queue / kRetryQueue;
     const bool is_full = queued[queue] >= kQueuedKeysMax;
-    // A master without cursors only skips the keys that the lane holds.
-    if (queue % kRetryQueue == kLargeQueue && response.supports_cursors() &&
+    if (queue % kRetryQueue == kLargeQueue &&
         (is_full || (kind_ != Kind::kHead && left_[retried]))) {
       left_[retried] = left_in_sweep_[retried] = true;
     } else if (queue == kSmallQueue + kRetryQueue && is_full) {

@@ -44,10 +44,8 @@ class FetchCursorsTest : public ::testing::Test {
     now_ = now_ + pause_;
     cursors_.FillRequest(queued, now_, request);
     EXPECT_TRUE(Check(request).ok());
-    if (is_old_master_) request.clear_cursors();
     v1::FetchPendingKeysResponse response;
     ReadPendingKeys(group_.machine, request, unix_ms_, response);
-    if (is_old_master_) response.clear_supports_cursors();
     cursors_.Filter(queued, response);
     for (const v1::PendingKey& key : response.keys()) {
       EXPECT_TRUE(reservation_.Add(key));
@@ -86,7 +84,6 @@ class FetchCursorsTest : public ::testing::Test {
   const mlog::TargetState& target() { return group_.shard().targets().at(kTargetId); }
 
   TestMachine group_;
-  bool is_old_master_ = false;
   uint64_t unix_ms_ = uint64_t{1} << 42;
   SteadyTime now_;
   absl::Duration pause_ = absl::Milliseconds(250);
@@ -128,15 +125,6 @@ TEST_F(FetchCursorsTest, LargeKeysAreDeliveredHoweverRareTheFetches) {
     FinishAll();
   }
   EXPECT_EQ(target().keys(), 0u);
-}
-
-TEST_F(FetchCursorsTest, UnderAMasterWithoutCursorsTheLaneHoldsTheLargeKeys) {
-  PutLarge(1500);
-  group_.Put("b/small", "v");
-  Fetch();
-  is_old_master_ = true;
-  EXPECT_TRUE(Reaches("b/small", 4));
-  EXPECT_EQ(held_.size(), 1501u);
 }
 
 }  // namespace
