@@ -245,7 +245,13 @@ void RaftLog::OnCore(NodeId from, CoreMessage message) {
   }
   CheckAcknowledged(from, message.core);
   const bool is_result = message.core.type == BALLAST_CRAFT_APPEND_RESULT;
-  if (is_result && message.core.extra != 0) peers_[from.value()].sent = 0;
+  if (is_result && message.core.extra != 0) {
+    // A log that ends well before the rejected entry keeps what it has received. Otherwise the terms
+    // may differ, and everything is sent again.
+    const uint64_t last = message.core.log_index;
+    uint64_t& sent = peers_[from.value()].sent;
+    sent = last + 1 < message.core.extra ? std::min(sent, last) : 0;
+  }
   if (is_result || message.core.type == BALLAST_CRAFT_APPEND) {
     pace_.OnHeartbeat(from, message.core.term, absl::Milliseconds(NowMs()));
   } else if (message.core.type == BALLAST_CRAFT_VOTE_RESULT) {
