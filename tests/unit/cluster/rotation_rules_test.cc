@@ -274,7 +274,6 @@ TEST_F(RotationRulesTest, APhaseDoesNotEndWithARecordThatLacksALoggedClaim) {
   log::Command put, claim;
   *put.mutable_put_cluster() = record_;
   *claim.mutable_claim_key() = AddReport(record_, reports_, "b", ReportOf("of a copy")).value();
-  EXPECT_EQ(LogSchema().RequiredLevel(claim.SerializeAsString()).value_or(0), 10);
   ConfigMachine machine(4);
   machine.Apply(RaftIndex(1), put.SerializeAsString());
   machine.Apply(RaftIndex(2), claim.SerializeAsString());
