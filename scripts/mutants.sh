@@ -17,12 +17,12 @@ run_mutants() {
   setup
   local tree=build/mutants/tree names=("$@") name patch failed=() verdict
   if [ ${#names[@]} = 0 ]; then
-    for patch in tests/sim/mutants/*.patch; do
+    for patch in tests/sim/mutants/*/*.patch; do
       names+=("$(basename "$patch" .patch)")
     done
   fi
   for name in "${names[@]}"; do
-    [ -f "tests/sim/mutants/$name.patch" ] || die "no mutant '$name' in tests/sim/mutants"
+    compgen -G "tests/sim/mutants/*/$name.patch" >/dev/null || die "no mutant '$name' in tests/sim/mutants"
   done
 
   mutant_tree "$tree"
@@ -31,7 +31,7 @@ run_mutants() {
   mutant_build "$tree" "${programs[@]}" || die "the copy does not build, see build/mutants/build.log"
   for program in "${programs[@]}"; do cp "$tree/build/release/tests/$program" "build/mutants/clean_$program"; done
   for name in "${names[@]}"; do
-    patch="$PWD/tests/sim/mutants/$name.patch"
+    patch=$(compgen -G "$PWD/tests/sim/mutants/*/$name.patch")
     patch -s -p1 -d "$tree" <"$patch" || die "$patch does not apply"
     verdict=$(mutant_verdict "$tree" "$(mutant_program "$name")" "$seeds")
     patch -s -R -p1 -d "$tree" <"$patch"

@@ -9,7 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "common/base/check.h"
 #include "common/base/rng.h"
-#include "tests/unit/gateway/json/conversation.h"
+#include "tests/unit/gateway/protocol/conversation.h"
 
 namespace ballast::gateway {
 namespace {

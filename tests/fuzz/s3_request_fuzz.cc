@@ -14,7 +14,7 @@
 #include "s3/auth/authenticator.h"
 #include "s3/body/form_upload.h"
 #include "s3/body/payload.h"
-#include "tests/unit/gateway/s3/wire_request.h"
+#include "tests/unit/s3/wire_request.h"
 
 namespace ballast::s3 {
 namespace {

@@ -13,7 +13,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "common/raft/log/raft_log.h"
-#include "tests/sim/lost_disks.h"
+#include "tests/sim/chunks/lost_disks.h"
 #include "tests/sim/sim_group.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/sim_scheduler.h"

@@ -7,7 +7,7 @@
 
 #include "common/types/error.h"
 #include "services/master/leader/member.h"
-#include "tests/sim/damaged_answer.h"
+#include "tests/sim/chunks/damaged_answer.h"
 #include "tests/sim/sim_controllers.h"
 
 namespace ballast::testing {

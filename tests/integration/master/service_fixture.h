@@ -22,7 +22,7 @@
 #include "services/master/metadata/requests.h"
 #include "services/master/rpc/master_service.h"
 #include "tests/support/local_log.h"
-#include "tests/unit/master/leader/fake_placement_view.h"
+#include "tests/unit/services/master/leader/fake_placement_view.h"
 
 namespace ballast::master {
 

@@ -17,7 +17,7 @@
 #include "common/base/log.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/unit/gateway/json/conversation.h"
+#include "tests/unit/gateway/protocol/conversation.h"
 
 namespace ballast::gateway {
 namespace {

@@ -10,7 +10,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "services/master/metadata/events/replication_calls.h"
-#include "tests/unit/master/metadata/machine_fixture.h"
+#include "tests/unit/services/master/metadata/machine_fixture.h"
 
 namespace ballast::master {
 namespace {

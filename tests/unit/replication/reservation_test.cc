@@ -14,7 +14,7 @@
 #include "common/types/objects/events.h"
 #include "gtest/gtest.h"
 #include "services/master/leader/objects/target_reservations.h"
-#include "tests/unit/master/metadata/machine_fixture.h"
+#include "tests/unit/services/master/metadata/machine_fixture.h"
 
 namespace ballast::master {
 namespace {

@@ -8,7 +8,7 @@
 #include "services/master/metadata/master_machine_database.h"
 #include "services/shardctl/core/log_schema.h"
 #include "tests/support/status_matchers.h"
-#include "tests/unit/master/leader/control_fixture.h"
+#include "tests/unit/services/master/leader/control_fixture.h"
 
 namespace ballast::master {
 namespace {

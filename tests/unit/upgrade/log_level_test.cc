@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The feature level in the log of a single member. Groups: tests/sim/upgrade_sim_test.cc.
+// The feature level in the log of a single member. Groups: tests/sim/raft/upgrade_sim_test.cc.
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/raft/log/raft_log.h"
