@@ -13,7 +13,7 @@ const RESPONSE_MARGIN_MS = 5000;
  * @property {InstanceType<typeof Endpoints>} endpoints
  * @property {number} timeoutMs
  * @property {(address: string, method: import("./protos").Method, request: object,
- *   settings: import("./grpc_call").CallSettings) => AsyncIterable<object>} call One attempt, in the JSON form.
+ *   settings: import("./connection").CallSettings) => AsyncIterable<object>} call One attempt, in the JSON form.
  */
 
 /**

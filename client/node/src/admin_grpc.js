@@ -120,8 +120,8 @@ function grpcTransport(cluster) {
     timeoutMs: cluster.timeoutMs,
     async *call(address, method, json, settings) {
       const request = method.request.encode(method.request.fromObject(fromJson(method.request, json))).finish();
-      for await (const parts of cluster.call(address, method, [[request]], settings)) {
-        yield toJson(method.response, method.response.decode(Buffer.concat(parts)));
+      for await (const response of cluster.call(address, method, [request], settings)) {
+        yield toJson(method.response, method.response.decode(response));
       }
     },
   };

@@ -11,7 +11,6 @@ const { grpcTransport } = require("./admin_grpc");
 const { Cluster } = require("./cluster");
 const { download, objectInfoOf } = require("./download");
 const { ObjectChangedError, checkWholeNumbers, invalidArgument } = require("./errors");
-const { lengthOf } = require("./grpc_call");
 const { HashRing } = require("./hash_ring");
 const { fileSource, sourceOf } = require("./sources");
 const { upload } = require("./upload");
@@ -87,7 +86,7 @@ class Client {
       const { object, length, pieces } = await this.#open(key, options, constants.MAX_LENGTH);
       const data = Buffer.allocUnsafe(length);
       let filled = 0;
-      for await (const parts of pieces) for (const part of parts) filled += part.copy(data, filled);
+      for await (const piece of pieces) filled += piece.copy(data, filled);
       return { ...object, data };
     });
   }
@@ -102,7 +101,7 @@ class Client {
         if (replaced && !replaced.isFile()) throw invalidArgument(`'${file}' is not a regular file`);
         if (replaced) await handle.chmod(replaced.mode & 0o777);
         const { object, pieces } = await this.#open(key, options);
-        for await (const parts of pieces) await writeAll(handle, parts);
+        for await (const piece of pieces) await writeAll(handle, piece);
         if (options.sync ?? true) await handle.sync();
         await fs.rename(temporary, file);
         return object;
@@ -116,10 +115,7 @@ class Client {
   /** @type {api.Client["getStream"]} */
   async getStream(key, options = {}) {
     const { object, pieces, cancel } = await this.#open(key, options);
-    async function* flattened() {
-      for await (const parts of pieces) for (const part of parts) yield part;
-    }
-    const stream = Readable.from(flattened(), { objectMode: false });
+    const stream = Readable.from(pieces, { objectMode: false });
     stream.once("close", cancel); // a generator that has not started ignores return()
     return { ...object, stream };
   }
@@ -186,8 +182,8 @@ class Client {
     }
     async function* pieces() {
       try {
-        yield data;
-        for await (const next of reader) yield next.data;
+        if (data.length > 0) yield data;
+        for await (const next of reader) if (next.data.length > 0) yield next.data;
       } finally {
         cancel();
       }
@@ -198,12 +194,10 @@ class Client {
 
 /**
  * @param {fs.FileHandle} file
- * @param {Buffer[]} parts
+ * @param {Buffer} bytes
  */
-async function writeAll(file, parts) {
-  if (parts.length === 0) return;
-  const { bytesWritten } = await file.writev(parts);
-  if (bytesWritten < lengthOf(parts)) await file.writeFile(Buffer.concat(parts).subarray(bytesWritten));
+async function writeAll(file, bytes) {
+  for (let at = 0; at < bytes.length; ) at += (await file.write(bytes, at)).bytesWritten;
 }
 
 /**

@@ -10,7 +10,7 @@ const { Endpoints, Failure, Retry, isUnknown } = require("./retry");
 const DISCOVERY_INTERVAL_MS = 30_000;
 const KEEPALIVE_MS_MIN = 1500; // servers disconnect a client that pings too often
 
-/** @typedef {import("./grpc_call").CallSettings} CallSettings */
+/** @typedef {import("./connection").CallSettings} CallSettings */
 /** @typedef {Cluster} ClusterInstance */
 
 /** The gRPC connections to the machines of one cluster. */
@@ -69,9 +69,10 @@ class Cluster {
 
   /**
    * One attempt. A new connection first asks for the other machines, which a failure of this call would need.
+   * That also tells a failure to connect from a lost call, for which grpc-js has the same code.
    * @param {string} address
    * @param {import("./protos").Method} method
-   * @param {import("./grpc_call").Requests} requests
+   * @param {import("./connection").Requests} requests
    * @param {CallSettings} settings
    */
   async *call(address, method, requests, settings) {
@@ -91,7 +92,7 @@ class Cluster {
    * @param {InstanceType<typeof Retry>} retry
    * @param {import("./protos").Method} method
    * @param {string} subject The request's key, prefix or bucket.
-   * @param {import("./grpc_call").Requests} requests
+   * @param {import("./connection").Requests} requests
    */
   objectCall({ address, signal, timeoutMs }, method, subject, requests) {
     const headers = { "ballast-crc32c": "optional", ...this.#sign(method.name, subject, Date.now()) };
@@ -108,7 +109,7 @@ class Cluster {
   async unary(name, subject, request, options) {
     const method = objectMethod(name);
     const retry = this.retry(options);
-    const requests = [[method.request.encode(request).finish()]];
+    const requests = [method.request.encode(request).finish()];
     for (;;) {
       try {
         return await onlyResponse(retry.address, method, this.objectCall(retry, method, subject, requests));
@@ -144,7 +145,7 @@ class Cluster {
     try {
       const headers = { ...this.#headers, ...this.#sign(method.name, "", Date.now()) };
       const settings = { headers, stallMs: this.#keepaliveMs };
-      const found = await onlyResponse(address, method, connection.call(method.path, [[]], settings));
+      const found = await onlyResponse(address, method, connection.call(method.path, [Buffer.alloc(0)], settings));
       this.#probed.add(connection);
       // Another cluster that takes over an address then refuses the calls.
       if (found.cluster_id) this.#headers = { "ballast-cluster-id": found.cluster_id };
@@ -163,16 +164,16 @@ class Cluster {
 
 /**
  * @param {import("./protos").Method} method
- * @param {Buffer[]} parts
+ * @param {Buffer} bytes
  */
-function decodeResponse({ response }, parts) {
-  return response.toObject(response.decode(Buffer.concat(parts)), { longs: Number, defaults: true });
+function decodeResponse({ response }, bytes) {
+  return response.toObject(response.decode(bytes), { longs: Number, defaults: true });
 }
 
 /**
  * @param {string} address
  * @param {import("./protos").Method} method
- * @param {AsyncIterable<Buffer[]>} responses
+ * @param {AsyncIterable<Buffer>} responses
  */
 async function onlyResponse(address, method, responses) {
   let last;

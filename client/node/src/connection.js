@@ -2,23 +2,38 @@
 "use strict";
 
 const fs = require("node:fs");
-const http2 = require("node:http2");
-const net = require("node:net");
 const path = require("node:path");
-const tls = require("node:tls");
-const { grpcCall } = require("./grpc_call");
+const grpc = require("@grpc/grpc-js");
+const { version } = require("../../../package.json");
+const { failureOf } = require("./grpc_failure");
+const { clientOver } = require("./grpc_socket");
 const { Failure } = require("./retry");
 
 const SERVER_NAME = "ballast-node"; // in every server's certificate, whatever its address
-const STREAM_WINDOW_BYTES = 4 << 20;
-const CONNECTION_WINDOW_BYTES = 32 << 20;
-const FRAME_BYTES_MAX = 1 << 20;
-const SESSION_MEMORY_MB = 1 << 20; // flow control is the limit; Node's own would refuse streams
-const CALLS_MAX = 2 ** 29; // half of the stream ids
+const QUEUED_RESPONSES_MAX = 2;
 const SILENT_TICKS_MAX = 3;
 const IDLE_MS_MAX = 60_000;
+const PING_METHOD = "/grpc.health.v1.Health/Check"; // any response is a sign of life
+const { CONNECTING, READY } = grpc.connectivityState;
+const CHANNEL_OPTIONS = {
+  "grpc.primary_user_agent": `ballast-store/${version}`,
+  "grpc.ssl_target_name_override": SERVER_NAME,
+  "grpc.max_receive_message_length": 64 << 20,
+  "grpc-node.flow_control_window": 4 << 20,
+  "grpc.use_local_subchannel_pool": 1, // a shared one would delay a new connection by the old one's backoff
+  "grpc.enable_http_proxy": 0,
+  "grpc.enable_retries": 0,
+  "grpc.enable_channelz": 0,
+};
 
-/** @typedef {{ca: Buffer, cert?: Buffer, key?: Buffer}} Credentials */
+/**
+ * @typedef {{ca: Buffer, cert?: Buffer, key?: Buffer}} Credentials
+ * @typedef {Iterable<Uint8Array> | AsyncIterable<Uint8Array>} Requests
+ * @typedef {object} CallSettings
+ * @property {AbortSignal} [signal]
+ * @property {Record<string, string>} [headers]
+ * @property {number} [stallMs] How long the server may keep the call waiting at a time; absent: forever.
+ */
 
 /**
  * @param {string} directory What `ballast credentials` wrote.
@@ -29,123 +44,156 @@ function readCredentials(directory) {
   return { ca: read("ca.pem"), cert: read("cert.pem"), key: read("key.pem") };
 }
 
-/** One HTTP/2 connection to a server. Once it is no longer `usable`, it must be replaced. */
+/** @param {Uint8Array} bytes */
+function asBuffer(bytes) {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** The channel to one server. Once it is no longer `usable`, it must be replaced. */
 class Connection {
   #address;
-  #authority;
-  #socket;
-  #session;
-  #established = false;
-  #retired = false;
-  #calls = 0;
+  #client;
+  #closing = new AbortController();
   #running = 0;
   #silentTicks = 0;
   #idleMs = 0;
-  #pinging = false;
-  /** @type {Error | undefined} */
-  #cause;
-  /** @type {Promise<void>} */
-  #opened;
 
   /**
    * @param {string} address
-   * @param {Credentials | undefined} credentials
+   * @param {Credentials | undefined} tls
    * @param {number} keepaliveMs
    */
-  constructor(address, credentials, keepaliveMs) {
+  constructor(address, tls, keepaliveMs) {
     this.#address = address;
-    this.#authority = credentials ? SERVER_NAME : address;
     const colon = address.lastIndexOf(":");
     const target = { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
-    this.#socket = credentials
-      ? tls.connect({ ...target, ...credentials, servername: SERVER_NAME, ALPNProtocols: ["h2"] })
-      : net.connect(target);
-    this.#session = http2.connect(`${credentials ? "https" : "http"}://${SERVER_NAME}`, {
-      createConnection: () => this.#socket,
-      maxSessionMemory: SESSION_MEMORY_MB,
-      settings: { enablePush: false, initialWindowSize: STREAM_WINDOW_BYTES, maxFrameSize: FRAME_BYTES_MAX },
-    });
-    // Counting ticks, unlike a timeout, does not blame the server for a pause of this process.
+    const credentials = tls ? grpc.credentials.createSsl(tls.ca, tls.key, tls.cert) : grpc.credentials.createInsecure();
     const tickMs = keepaliveMs / SILENT_TICKS_MAX;
-    const ticker = setInterval(() => this.#onTick(tickMs), tickMs).unref();
-    this.#opened = new Promise((resolve) => {
-      this.#session.once("remoteSettings", () => {
-        if (this.#session.destroyed) return;
-        this.#session.setLocalWindowSize(CONNECTION_WINDOW_BYTES);
-        this.#established = true;
-        this.#silentTicks = 0;
-        resolve();
-      });
-      this.#socket.once("close", () => {
-        clearInterval(ticker);
-        this.close();
-        resolve();
-      });
-    });
-    this.#session.on("error", (error) => this.close(error));
-    this.#session.on("goaway", () => {
-      this.#retired = true;
-    });
-    this.#socket.on("error", (error) => this.close(error));
+    this.#client = clientOver(
+      { ...target, signal: this.#closing.signal },
+      (socket) => this.#watchLiveness(socket, tickMs),
+      credentials,
+      { ...CHANNEL_OPTIONS, "grpc.default_authority": tls ? SERVER_NAME : address },
+    );
+    this.#client.getChannel().getConnectivityState(true);
   }
 
   get usable() {
-    return !this.#retired && !this.#session.destroyed && !this.#session.closed && this.#calls < CALLS_MAX;
+    return this.#state === READY || this.#state === CONNECTING;
   }
 
-  /** @param {Error} [cause] */
-  close(cause) {
-    this.#cause ??= cause;
-    this.#session.destroy();
-    this.#socket.destroy();
+  get #state() {
+    return this.#client.getChannel().getConnectivityState(false);
+  }
+
+  close() {
+    this.#client.close();
+    this.#closing.abort();
   }
 
   /**
-   * Yields the responses. Throws a Failure, or what `requests` throws.
-   * @param {string} method
-   * @param {import("./grpc_call").Requests} requests
-   * @param {import("./grpc_call").CallSettings} settings
+   * The keepalive of grpc-js would end transfers on a slow network, where content delays the response, and all calls
+   * of a server or proxy that drains. Counting ticks also does not blame the server for a pause of this process.
+   * @param {import("node:net").Socket} socket
+   * @param {number} tickMs
    */
-  async *call(method, requests, settings) {
-    if (++this.#running === 1) this.#socket.ref();
-    try {
-      if (!this.#established) await this.#opened;
-      settings.signal?.throwIfAborted();
-      if (!this.usable) throw new Failure(this.#address, this.#loss(), { code: "UNAVAILABLE", sent: false });
-      ++this.#calls;
-      const peer = {
-        address: this.#address,
-        authority: this.#authority,
-        session: this.#session,
-        loss: () => this.#loss(),
-        onProgress: () => {
-          this.#silentTicks = 0;
-        },
-      };
-      yield* grpcCall(peer, method, requests, settings);
-    } finally {
-      this.#idleMs = 0;
-      if (--this.#running === 0) this.#socket.unref();
-    }
-  }
-
-  #loss() {
-    return this.#cause?.message.trim() || "the connection was lost";
-  }
-
-  /** @param {number} tickMs */
-  #onTick(tickMs) {
-    this.#idleMs += tickMs;
-    if (this.#running === 0 && this.#idleMs > IDLE_MS_MAX) return this.close();
-    if (this.#pinging || !this.#established) {
-      if (++this.#silentTicks >= SILENT_TICKS_MAX) this.close(new Error("the server does not respond"));
-    } else if (!this.#session.destroyed) {
-      this.#pinging = true;
-      this.#session.ping(() => {
-        this.#pinging = false;
-        this.#silentTicks = 0;
+  #watchLiveness(socket, tickMs) {
+    let bytesRead = 0;
+    let pinging = false;
+    const ticker = setInterval(() => {
+      this.#idleMs += tickMs;
+      if (this.#running === 0 && this.#idleMs > IDLE_MS_MAX) return this.close();
+      if (this.#state !== READY) return;
+      this.#silentTicks = pinging && socket.bytesRead === bytesRead ? this.#silentTicks + 1 : 0;
+      bytesRead = socket.bytesRead;
+      if (this.#silentTicks >= SILENT_TICKS_MAX) return this.close();
+      if (pinging) return;
+      pinging = true;
+      this.#client.makeUnaryRequest(PING_METHOD, asBuffer, asBuffer, Buffer.alloc(0), () => {
+        pinging = false;
       });
+    }, tickMs).unref();
+    socket.once("close", () => clearInterval(ticker));
+  }
+
+  /**
+   * A call of any kind. Yields the responses; throws a Failure, the signal's reason or what `requests` throws.
+   * @param {string} method
+   * @param {Requests} requests
+   * @param {CallSettings} settings
+   * @returns {AsyncGenerator<Buffer, void>}
+   */
+  async *call(method, requests, { signal, headers = {}, stallMs }) {
+    signal?.throwIfAborted();
+    const metadata = grpc.Metadata.fromHttp2Headers(headers);
+    const stream = this.#client.makeBidiStreamRequest(method, asBuffer, asBuffer, metadata);
+    // No option sets this, and Node's default would keep 16 MiB of each unread download.
+    Reflect.get(stream, "_readableState").highWaterMark = QUEUED_RESPONSES_MAX;
+    /** @type {{error: unknown} | undefined} */
+    let interruption;
+    let ended = false;
+    let waitsForCaller = 0;
+    let wakeSender = () => {};
+    const end = () => {
+      ended = true;
+      wakeSender();
+    };
+    const interrupt = (/** @type {unknown} */ error) => {
+      interruption ??= { error };
+      end();
+      stream.cancel();
+    };
+    const abort = () => interrupt(signal?.reason);
+    const stall = () => {
+      if (waitsForCaller > 0 || ended) return;
+      interrupt(new Failure(this.#address, `no response for ${stallMs} ms`, { code: "DEADLINE_EXCEEDED" }));
+    };
+    const timer = stallMs === undefined ? undefined : setTimeout(stall, stallMs);
+    const callerReturned = () => {
+      --waitsForCaller;
+      if (!ended) timer?.refresh();
+    };
+    // One message is prepared while another is written. A pipeline would read further than a source can replay.
+    const send = async () => {
+      let written = Promise.resolve();
+      let count = 0;
+      ++waitsForCaller;
+      for await (const request of requests) {
+        callerReturned();
+        await written;
+        if (ended) return;
+        if (count++ > 0) this.#silentTicks = 0;
+        written = new Promise((resolve) => {
+          wakeSender = resolve;
+          stream.write(request, () => resolve());
+        });
+        ++waitsForCaller;
+      }
+      callerReturned();
+      if (!ended) stream.end();
+    };
+    stream.on("status", end).on("error", end);
+    signal?.addEventListener("abort", abort);
+    ++this.#running;
+    send().catch(interrupt);
+    try {
+      for await (const response of stream) {
+        if (interruption) break;
+        ++waitsForCaller;
+        yield response;
+        callerReturned();
+      }
+    } catch (error) {
+      interruption ??= { error: failureOf(this.#address, /** @type {grpc.ServiceError} */ (error)) };
+    } finally {
+      if (!ended) stream.cancel();
+      end();
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", abort);
+      this.#idleMs = 0;
+      if (--this.#running === 0 && this.#state !== READY) this.close();
     }
+    if (interruption) throw interruption.error;
   }
 }
 

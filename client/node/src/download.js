@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 "use strict";
 
-const { Reader } = require("protobufjs");
 const { crc32c } = require("./checksums");
 const { decodeResponse } = require("./cluster");
 const { ChecksumError, ObjectChangedError, checkWholeNumbers } = require("./errors");
-const { lengthOf } = require("./grpc_call");
-const { dataTagOf, objectMethod } = require("./protos");
+const { objectMethod } = require("./protos");
 const { Failure } = require("./retry");
 
-const FIELD_PREFIX_BYTES_MAX = 6;
 const REPLACED = new Set(["GENERATION_MISMATCH", "GENERATION_GONE", "OBJECT_NOT_FOUND"]);
 
 /**
@@ -32,29 +29,12 @@ function objectInfoOf(message) {
 }
 
 /**
- * A GetResponse. One that has only content, as nearly all do, is not copied.
- * @param {import("./protos").Method} method
- * @param {Buffer[]} parts
- * @returns {{object?: ReturnType<typeof decodeResponse>, data: Buffer[]}}
- */
-function contentOf(method, parts) {
-  const [first, ...others] = parts;
-  if (first && first.length >= FIELD_PREFIX_BYTES_MAX && first[0] === dataTagOf(method.response)) {
-    const reader = new Reader(first).skip(1);
-    const length = reader.uint32();
-    if (reader.pos + length === lengthOf(parts)) return { data: [first.subarray(reader.pos), ...others] };
-  }
-  const { object, data } = decodeResponse(method, parts);
-  return { object, data: data.length > 0 ? [data] : [] };
-}
-
-/**
  * Reads one generation, and continues at another machine after a failure. Yields at least once. The last piece of
  * a whole object is withheld unless the checksum matches.
  * @param {import("./cluster").ClusterInstance} cluster
  * @param {string} key
  * @param {import("../types").GetOptions} options
- * @returns {AsyncGenerator<{object: import("../types").ObjectInfo, length: number, data: Buffer[]}, void>}
+ * @returns {AsyncGenerator<{object: import("../types").ObjectInfo, length: number, data: Buffer}, void>}
  */
 async function* download(cluster, key, options) {
   const { offset = 0, length: lengthMax, ifGenerationMatch } = options;
@@ -75,14 +55,14 @@ async function* download(cluster, key, options) {
       if_generation_match: object?.generation ?? ifGenerationMatch,
     });
     try {
-      for await (const parts of cluster.objectCall(retry, method, key, [[request.finish()]])) {
-        const { object: attributes, data } = contentOf(method, parts);
+      for await (const response of cluster.objectCall(retry, method, key, [request.finish()])) {
+        const { object: attributes, data } = decodeResponse(method, response);
         object ??= attributes && objectInfoOf(attributes);
         if (!object) throw new Failure(address, "the response has no attributes", { code: "INTERNAL" });
         length = Math.min(lengthMax ?? Infinity, object.size - offset);
-        received += lengthOf(data);
+        received += data.length;
         const verifies = length === object.size && !object.crc32cUnknown;
-        if (verifies) for (const part of data) crc = crc32c(part, crc);
+        if (verifies) crc = crc32c(data, crc);
         if (received > length || (verifies && received === length && crc !== object.crc32c)) {
           throw new ChecksumError(`${address}: the content of '${key}' does not match its size or checksum`, {
             code: "DATA_LOSS",

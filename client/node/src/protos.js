@@ -62,15 +62,6 @@ function objectMethod(name) {
 }
 
 /**
- * What precedes the length and the bytes of the field `data`, which transfers handle without the codec's copy.
- * @param {protobuf.Type} type
- */
-function dataTagOf(type) {
-  const field = /** @type {protobuf.Field} */ (type.fields.data);
-  return (field.id << 3) | 2;
-}
-
-/**
  * The reason and hint in the trailer grpc-status-details-bin. An invalid trailer counts as absent.
  * @param {Buffer} trailer
  * @returns {{reason?: string, retryAfterMs?: number}}
@@ -92,4 +83,4 @@ function errorDetailOf(trailer) {
   }
 }
 
-module.exports = { adminMethods, dataTagOf, errorDetailOf, objectMethod };
+module.exports = { adminMethods, errorDetailOf, objectMethod };

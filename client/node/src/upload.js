@@ -4,7 +4,7 @@
 const { crc32c } = require("./checksums");
 const { onlyResponse } = require("./cluster");
 const { checkWholeNumbers, invalidArgument } = require("./errors");
-const { dataTagOf, objectMethod } = require("./protos");
+const { objectMethod } = require("./protos");
 const { isUnknown } = require("./retry");
 
 /**
@@ -65,8 +65,7 @@ async function upload(cluster, key, source, options) {
           retry.progressed();
         }
         complete = message.last;
-        const { data = Buffer.alloc(0), ...fields } = message;
-        yield [method.request.encode(fields).uint32(dataTagOf(method.request)).uint32(data.length).finish(), data];
+        yield method.request.encode(message).finish();
       }
     }
     try {

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-// Failures at exact moments, which a scripted server produces. MANIFEST names the package.json of the checkout.
+// Failures at exact moments, which a scripted server produces.
 
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import http from "node:http";
 import { createRequire } from "node:module";
+import net from "node:net";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { rootCertificates } from "node:tls";
+import { promisify } from "node:util";
 import * as ballast from "ballast-store";
 
-const grpc = createRequire(process.env.MANIFEST)("@grpc/grpc-js");
 const internal = createRequire(createRequire(import.meta.url).resolve("ballast-store"));
+const grpc = internal("@grpc/grpc-js");
 const { adminMethods, objectMethod } = internal("./protos");
 const { crc32c, portableCrc32c } = internal("./checksums");
 
@@ -97,6 +102,20 @@ test("a server that does not read holds the source back", async (t) => {
   }
   await assert.rejects(client.put("k", long(), { timeoutMs: 2000 }), ballast.UnavailableError);
   assert.ok(produced < 40, `${produced} MiB`);
+});
+
+test("an unread stream holds the server back, but no other call", async (t) => {
+  let produced = 0;
+  function* long() {
+    const large = { ...object, size_bytes: 100 * MIB };
+    for (; produced < 100; ++produced) yield { object: large, data: Buffer.alloc(MIB) };
+  }
+  const { client } = await scripted(t, "Get", long(), [{ object, data: Buffer.from("abcdef") }]);
+  const { stream } = await client.getStream("k");
+  await sleep(1000);
+  assert.equal(String((await client.get("k")).data), "abcdef");
+  assert.ok(produced < 16, `${produced} MiB`);
+  stream.destroy();
 });
 
 test("a delete is repeated after a refusal, but not after a lost response", async (t) => {
@@ -191,6 +210,46 @@ test("without a connection nothing has changed, and over HTTP a lost change is n
   await assert.rejects(admin.createKey({}, { timeoutMs: 100 }), ballast.UnavailableError);
   const client = new ballast.Client({ endpoints: address, credentials: "", timeoutMs: 100 });
   await assert.rejects(client.delete("k"), { name: "UnavailableError", message: /ECONNREFUSED/ });
+});
+
+test("a slow network is not silence, but a cut one is", async (t) => {
+  const data = Buffer.alloc(MIB);
+  const { client: direct, calls } = await scripted(t, "Get", [
+    { object: { ...object, size_bytes: MIB, crc32c: crc32c(data) }, data },
+  ]);
+  let cut = false;
+  const relay = net.createServer((near) => {
+    const far = net.connect(Number(direct.endpoints[0].split(":")[1]), "127.0.0.1");
+    near.on("error", () => {}).pipe(far);
+    far
+      .on("error", () => {})
+      .on("data", (bytes) => {
+        far.pause();
+        if (!cut) near.write(bytes, () => setTimeout(() => far.resume(), bytes.length / 250));
+      });
+  });
+  t.after(() => relay.close());
+  await once(relay.listen(0, "127.0.0.1"), "listening");
+  const endpoints = `127.0.0.1:${relay.address().port}`;
+  const client = new ballast.Client({ endpoints, credentials: "", keepaliveMs: 1500 });
+  await client.get("k");
+  assert.equal(calls.length, 1);
+  cut = true;
+  const watch = client.admin.watchMaintenance({}, { timeoutMs: 100 });
+  await assert.rejects(watch.next(), ballast.UnavailableError);
+});
+
+test("a handshake with a silent server does not keep the process alive", async (t) => {
+  const server = net.createServer((socket) => socket.on("error", () => {}).resume()).listen(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const program = `for (const ca of ["", process.env.CA]) {
+    const client = new (require("ballast-store").Client)({ ca, keepaliveMs: 1500, timeoutMs: 100 });
+    client.delete("k").catch((error) => console.log(error.name));
+  }`;
+  const env = { BALLAST_CLUSTER: `127.0.0.1:${server.address().port}`, CA: rootCertificates[0] };
+  const { stdout } = await promisify(execFile)(process.execPath, ["-e", program], { env, timeout: 60_000 });
+  assert.equal(stdout, "UnavailableError\nUnavailableError\n");
 });
 
 /** The URL of an HTTP server. */

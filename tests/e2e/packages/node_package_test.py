@@ -95,7 +95,7 @@ class InstalledTest(unittest.TestCase):
         node("tarball", "proxies.mjs")
 
     def test_calls_are_repeated_only_where_that_is_safe(self):
-        node("tarball", "faults.mjs", MANIFEST=str(TOP / "package.json"))
+        node("tarball", "faults.mjs")
 
 
 class SecuredClusterTest(machines_case.MachinesCase):
