@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Programs from conda-forge that `./dev test --full` installs under build/deps."""
 
-import os
 import shutil
 import unittest
 
-from cluster_case import TOP
+from cluster_case import FULL, TOP
 
 # Keeps them from calling their makers or a metadata service.
 OFFLINE = {"MINIO_UPDATE": "off", "MC_UPDATE": "off", "CHECKPOINT_DISABLE": "1", "AWS_EC2_METADATA_DISABLED": "true"}
@@ -18,6 +17,6 @@ def find(program):
 
 
 def needs(program):
-    if not os.environ.get("BALLAST_FULL"):
+    if not FULL:
         return unittest.skip("needs ./dev test --full")
     return unittest.skipUnless(find(program), f"needs micromamba, for ./dev test --full to install {program}")

@@ -7,10 +7,9 @@ import functools
 import json
 import re
 import shutil
-import unittest
 
 import machines_case
-from cluster_case import BINARIES, FULL
+from cluster_case import BINARIES, FULL, full_only
 from machines import Machine, has_settled_groups
 from machines_case import MachinesCase
 from s3_load import BUCKET, s3_client
@@ -138,7 +137,7 @@ class MasterGroupsTest(MachinesCase):
             self.wait_for("it survives the loss of two machines", lambda: two[0].query("status")["redundancy"],
                           lambda redundancy: redundancy["machine_losses"] == 2)
 
-    @unittest.skipUnless(FULL, "runs with --full")
+    @full_only
     def test_3_a_member_of_the_second_group_repairs_its_snapshot_and_its_log(self):
         victim = next(machine for machine in self.wait_for_groups(2)[1] if len(machine.disks) == 1)
         self.kill(victim)
@@ -152,7 +151,7 @@ class MasterGroupsTest(MachinesCase):
         self.assertIn(victim, self.wait_for_groups(2)[1])
         self.wait_for_redundancy(victim)
 
-    @unittest.skipUnless(FULL, "runs with --full")
+    @full_only
     def test_4_a_majority_of_the_second_group_changes_its_addresses(self):
         nodes = self.machines["m0"].nodes()
         moving = sorted(self.wait_for_groups(2)[1], key=lambda machine: nodes[machine.name]["controller"] != "none")[:3]
@@ -166,7 +165,7 @@ class MasterGroupsTest(MachinesCase):
         self.wait_for_redundancy(moving[0])
         self.load.verify(moving[0])
 
-    @unittest.skipUnless(FULL, "runs with --full")
+    @full_only
     def test_5_the_controllers_and_both_groups_are_recovered(self):
         one, two = self.wait_for_groups(2)
         self.wait_for_redundancy(one[0])
@@ -213,7 +212,7 @@ class MasterGroupsTest(MachinesCase):
         if FULL:
             self.check_features(two[0])
 
-    @unittest.skipUnless(FULL, "runs with --full")
+    @full_only
     def test_7_the_backup_of_two_groups_is_restored_as_one(self):
         survivor = self.running()[-1]
         self.kill(*self.running())

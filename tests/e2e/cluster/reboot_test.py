@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node of a cluster starts by itself without one of its disks, but never on a stale log."""
 
-import unittest
-
 import machines_case
-from cluster_case import FULL
+from cluster_case import full_only
 from hosts import run
 from machines_case import FOUNDER, MachinesCase
 
 
-@unittest.skipUnless(FULL, "needs ./dev test --full")
+@full_only
 class RebootTest(MachinesCase):
 
     def test_a_joined_node_starts_only_on_its_newer_disk(self):

@@ -6,14 +6,13 @@ import shutil
 import subprocess
 import unittest
 
-from cluster_case import FULL, poll_until
+from cluster_case import full_only, poll_until
 from disk_case import DiskCase, empty, hang
 from hosts import enter_namespaces, run
 from store_case import BALLASTD
 
 NO_NAMESPACES = enter_namespaces()
 needs_mounts = unittest.skipIf(NO_NAMESPACES, f"needs a mount namespace: {NO_NAMESPACES}")
-full_only = unittest.skipUnless(FULL, "needs ./dev test --full")
 
 
 def take_away(disk):

@@ -9,13 +9,12 @@ import shutil
 import unittest
 
 import cluster_keys
-from cluster_case import FULL, poll_until
+from cluster_case import full_only, poll_until
 from disk_case import DiskCase, flip_bit
 from hosts import enter_namespaces, run
 from preload import preloaded
 
 NO_NAMESPACES = enter_namespaces()
-full_only = unittest.skipUnless(FULL, "needs BALLAST_FULL")
 SECONDS = 60
 BACKUPS, KEY_COPY = "CODE_BACKUPS_ON_DATA_DISKS", "CODE_SEALING_KEY_NOT_COPIED"
 FAILING_SYNC = r"""

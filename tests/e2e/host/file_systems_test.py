@@ -10,13 +10,12 @@ import unittest
 
 from botocore.exceptions import ClientError
 
-from cluster_case import poll_until
+from cluster_case import full_only, poll_until
 from disk_case import DiskCase
 from hosts import enter_namespaces, run
 from preload import preloaded
 
 NO_NAMESPACES = enter_namespaces()
-FULL = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs --full")
 NO_DIRECTORY_SYNC = """
 #include <errno.h>
 #include <sys/stat.h>
@@ -101,19 +100,19 @@ class FileSystemsTest(DiskCase):
         self.assertTrue((self.scratch / "sync_refused").exists())
         self.assert_reads_and_deletes_after_a_restart()
 
-    @FULL
+    @full_only
     def test_ext4(self):
         self.check_image("ext4")
 
-    @FULL
+    @full_only
     def test_xfs(self):
         self.check_image("xfs")
 
-    @FULL
+    @full_only
     def test_btrfs(self):
         self.check_image("btrfs")
 
-    @FULL
+    @full_only
     def test_overlayfs(self):
         for name in ("lower", "upper", "work"):
             (self.below / name).mkdir()
@@ -156,7 +155,7 @@ class FileSystemsTest(DiskCase):
         self.run_on(self.disk)
         self.assert_reads_and_deletes_after_a_restart()
 
-    @FULL
+    @full_only
     def test_a_full_btrfs_which_needs_space_to_overwrite(self):
         self.mount("mount", "-o", "loop", self.make_image("btrfs", 400 << 20))
         self.assert_deletes_on_a_disk_that_another_program_has_filled()

@@ -6,12 +6,12 @@ import re
 import shutil
 import unittest
 
-from cluster_case import TOP
+from cluster_case import TOP, full_only
 from debian_root import DebianRoot, output
 from store_case import StoreCase
 
 
-@unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs ./dev test --full")
+@full_only
 @unittest.skipUnless(os.geteuid() == 0 and shutil.which("debootstrap"), "needs root and debootstrap")
 class Debian12Test(StoreCase):
     VERSION = 12

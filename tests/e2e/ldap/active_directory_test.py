@@ -9,7 +9,7 @@ import sys
 import unittest
 
 from admin_case import HttpCaller
-from cluster_case import CALL_SECONDS, TOP, full_only, poll_until
+from cluster_case import CALL_SECONDS, FULL, TOP, full_only, poll_until
 from ldap_server import assume_role
 from store_case import BALLASTD, StoreCase
 
@@ -105,7 +105,7 @@ class ActiveDirectoryTest(StoreCase):
 
 
 if __name__ == "__main__":
-    if (os.environ.get("BALLAST_FULL") and not os.environ.get("BALLAST_TEST_ENCLOSED") and (SAMBA / "usr").exists()
+    if (FULL and not os.environ.get("BALLAST_TEST_ENCLOSED") and (SAMBA / "usr").exists()
             and subprocess.run([*UNSHARE, "true"], capture_output=True, check=False).returncode == 0):
         os.execvp("unshare", [*UNSHARE, "sh", "-ec", ENTER, str(SAMBA), sys.executable, *sys.argv])
     unittest.main()

@@ -14,7 +14,7 @@ import threading
 import unittest
 from urllib.parse import urlencode
 
-from cluster_case import TOP, poll_until
+from cluster_case import FULL, TOP, poll_until
 from conda_tools import find, needs
 from image_case import WAIT_SECONDS, ImageCase, request
 
@@ -29,7 +29,7 @@ def main():
     """The set-ups have fixed ports, on all interfaces."""
     unshare = ["unshare", "--net", *(["--map-root-user"] if os.geteuid() else []),
                "sh", "-ec", 'PATH="$PATH:/usr/sbin" ip link set lo up; exec "$@"', "sh"]
-    if os.environ.get("BALLAST_FULL") and ISOLATED not in os.environ and subprocess.call([*unshare, "true"]) == 0:
+    if FULL and ISOLATED not in os.environ and subprocess.call([*unshare, "true"]) == 0:
         os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, ISOLATED: "1"})
     unittest.main()
 

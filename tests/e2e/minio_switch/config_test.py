@@ -3,7 +3,6 @@
 
 import base64
 import json
-import os
 import shutil
 import subprocess
 import time
@@ -11,7 +10,7 @@ import unittest
 from pathlib import Path
 
 from admin_case import HttpCaller
-from cluster_case import CALL_SECONDS, poll_until
+from cluster_case import CALL_SECONDS, full_only, poll_until
 from conda_tools import find, needs
 from local_cluster import free_ports
 from receiver import Receiver, rule, subscribe
@@ -220,7 +219,7 @@ class ConfigTest(ConfigCase):
         self.run_ballastd(*command, "--minio-data", "ignore", MINIO_API_ROOT_ACCESS="on")
         self.assertEqual([self.allows("https://app.test"), self.allows("https://other.test")], [True, False])
 
-    @unittest.skipUnless(os.environ.get("BALLAST_FULL"), "runs with --full")
+    @full_only
     def test_a_gateway_applies_them(self):
         self.run_ballastd(*self.command)
         self.configure()
@@ -230,7 +229,7 @@ class ConfigTest(ConfigCase):
                    "--listen", address, "--console-address", "off")
         self.assert_in_force()
 
-    @unittest.skipUnless(os.environ.get("BALLAST_FULL"), "runs with --full")
+    @full_only
     def test_a_joined_node_restarts_and_applies_them(self):
         self.run_ballastd(*self.command, MINIO_NOTIFY_WEBHOOK_ENABLE="on", MINIO_NOTIFY_WEBHOOK_ENDPOINT=self.audit.url)
         token = json.loads(self.call("ballast", "machine", "add", "--json"))["token"]

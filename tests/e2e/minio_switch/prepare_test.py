@@ -11,6 +11,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from cluster_case import full_only
 from conda_tools import find, needs
 from store_case import BALLASTD
 from switch_case import ROOT, SwitchCase, foreign_files, outcome, root_variables
@@ -20,7 +21,6 @@ from import_case import contents, entries, future_day, put_in_parts, set_version
 
 CHECK, PREPARE = ("--minio-data", "check"), ("--minio-data", "prepare")
 FOUR = [f"four{number}" for number in range(1, 5)]
-slow = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs ./dev test --full")
 
 
 def state(s3):
@@ -126,7 +126,7 @@ class PrepareTest(SwitchCase):
         self.stop()
         self.assertIn("is in use", self.call(BALLASTD, *command, *PREPARE, status=1))
 
-    @slow
+    @full_only
     @needs("minio")
     def test_beside_writers_on_an_encrypted_volume_and_with_an_abandoned_switch(self):
         self.environment.update(MINIO_KMS_SECRET_KEY=f"key:{'A' * 43}=", MINIO_KMS_AUTO_ENCRYPTION="on")
@@ -169,7 +169,7 @@ class PrepareTest(SwitchCase):
                 del version["ETag"]  # under SSE-KMS, MinIO's is no digest
         self.assertEqual(found, wanted)
 
-    @slow
+    @full_only
     def test_without_minios_files_the_copy_serves_only_as_incomplete(self):
         self.unpack(*FOUR)
         command = self.server(*FOUR)

@@ -9,7 +9,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from cluster_case import CALL_SECONDS
+from cluster_case import CALL_SECONDS, full_only
 from conda_tools import needs
 from machine_faults import leave_free
 from store_case import BALLASTD
@@ -18,7 +18,6 @@ from switch_case import SwitchCase, root_variables
 FOUR = [f"four{number}" for number in range(1, 5)]
 CONSUME = ("--minio-data", "consume")
 KMS = {"MINIO_KMS_SECRET_KEY": f"key:{'A' * 43}="}
-slow = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs ./dev test --full")
 
 
 class SpaceTest(SwitchCase):
@@ -60,7 +59,7 @@ class SpaceTest(SwitchCase):
         listing = self.client().get_paginator("list_objects_v2").paginate(Bucket="files")
         self.assertEqual((list(listing.search("Contents[].Key")), self.left()), (self.keys, []))
 
-    @slow
+    @full_only
     def test_a_preparation_leaves_space_to_minio(self):
         self.mount_four(400, "small", 200)
         disk, prepare = self.disks[0], (*self.command, "--minio-data", "prepare")
@@ -94,20 +93,20 @@ class SpaceTest(SwitchCase):
         self.refusal(*self.inside, "ballast", "import", "--from-disks", *self.paths, "--consume",
                      "--destination", self.url)
 
-    @slow
+    @full_only
     def test_disks_that_are_70_percent_full_of_small_objects_move(self):
         self.mount_four(600, "small", 1208)
         self.assertGreater(shutil.disk_usage(self.disks[0]).used, 0.7 * (600 << 20))
         self.assert_consumes()
 
-    @slow
+    @full_only
     def test_the_advice_on_copies_works(self):
         self.mount_four(600, "small", 1208)
         self.environment.update(BALLASTD_ERASURE="off")
         self.assertIn("--replicas 2", self.refusal(*self.command, *CONSUME))
         self.assert_consumes("--replicas", "2")
 
-    @slow
+    @full_only
     def test_the_advice_on_parity_works(self):
         self.mount_four(450, "large", 100)
         for disk in self.disks:
@@ -117,7 +116,7 @@ class SpaceTest(SwitchCase):
         self.assertIn(advice, self.refusal(*self.command, *CONSUME))
         self.assert_consumes("--erasure", "3+1")
 
-    @slow
+    @full_only
     def test_the_missing_space_is_enough(self):
         self.mount_four(256, "small", 300)
         for disk in self.disks:
@@ -127,7 +126,7 @@ class SpaceTest(SwitchCase):
             os.truncate(disk / ".filler", (80 - int(missing / 4) - 1) << 20)
         self.assert_consumes()
 
-    @slow
+    @full_only
     def test_files_with_another_link_free_nothing(self):
         self.mount_four(200, "large", 50)
         self.assertIn("--minio-data consume", self.refusal(*self.command))
@@ -135,7 +134,7 @@ class SpaceTest(SwitchCase):
             self.call("cp", "-al", disk / "files", disk / ".saved")
         self.refusal(*self.command, *CONSUME)
 
-    @slow
+    @full_only
     def test_disks_that_fill_up_stop_it_and_its_resumption(self):
         self.mount_four(200, "large", 50)
         self.launch(*self.command, *CONSUME, BALLAST_TEST_PAUSE_AT="conversion_begun")

@@ -7,7 +7,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from cluster_case import FULL, TOP, poll_until
+from cluster_case import TOP, full_only, poll_until
 from faulty_proxy import FaultyProxy
 from replication_case import outcome
 from whole_store import SECRET, WholeStoreCase
@@ -92,7 +92,7 @@ class AttributesTest(WholeStoreCase):
         source.run("replicate", "promote")
         self.assert_same_access(paths)
 
-    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    @full_only
     def test_an_import_keeps_owners_and_grants_and_closes_what_was_closed_since(self):
         paths = self.fill()
         for _ in range(2):
@@ -149,7 +149,7 @@ class AttributesTest(WholeStoreCase):
         source.wait()
         self.assertEqual(copy.run("ls").split(), ["deleted/k"])
 
-    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    @full_only
     def test_another_kind_of_store_gets_closing_acls_and_a_bucket_for_objects_without_one(self):
         def disguise(exchange):
             exchange.headers = {name: value for name, value in exchange.headers.items()

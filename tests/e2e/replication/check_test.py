@@ -7,7 +7,7 @@ import re
 import unittest
 from pathlib import Path
 
-from cluster_case import FULL, poll_until
+from cluster_case import full_only, poll_until
 from conda_tools import needs
 from mock_clouds import Amazon
 from mock_store import Response, error
@@ -17,7 +17,6 @@ from s3_stores import Minio
 FORMAT = Path(__file__).resolve().parents[3] / "docs/internals/formats/check_records.md"
 EXPIRATION = (b"<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><Prefix>expired</Prefix></Filter>"
               b"<Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>")
-slow = unittest.skipUnless(FULL, "needs BALLAST_FULL")
 
 
 class CheckCase(ReplicationCase):
@@ -181,7 +180,7 @@ class CloudTest(CheckCase):
         self.verify()
         self.assertEqual(self.findings(), [])
 
-    @slow
+    @full_only
     def test_turning_the_check_off_keeps_the_time_withdrawn_until_the_copy_is_whole(self):
         self.fill("first", "second", versioned=False)
         self.source.create_bucket("intact")
@@ -203,7 +202,7 @@ class CloudTest(CheckCase):
         self.verify()
         self.wait()
 
-    @slow
+    @full_only
     def test_data_that_cannot_be_read_is_replaced_unless_the_store_throttles(self):
         self.fill("key", versioned=False)
         old = self.stored["key"][0]
@@ -213,7 +212,7 @@ class CloudTest(CheckCase):
             self.wait()
             self.assertEqual(self.stored["key"][0] is old, code == "SlowDown")
 
-    @slow
+    @full_only
     def test_the_cursor_and_the_used_budget_survive_a_restart(self):
         self.fill(*(f"{number:02}" for number in range(40)))
         self.copy.page_max = 2
@@ -229,7 +228,7 @@ class CloudTest(CheckCase):
         self.assertLess(self.copy.calls["ListObjectVersions"], 25)
 
 
-@slow
+@full_only
 class BallastTest(CheckCase):
 
     def test_concurrent_changes_raise_no_alarm(self):

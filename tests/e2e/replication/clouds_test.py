@@ -9,7 +9,7 @@ import ssl
 import unittest
 
 from any_destination import Changes, Faults
-from cluster_case import FULL, poll_until
+from cluster_case import full_only, poll_until
 from faulty_proxy import FaultyProxy, Handler
 from mock_clouds import B2, KMS_KEY, R2, Amazon, Wasabi
 from mock_store import SSE, error
@@ -124,7 +124,7 @@ class CloudsTest(StoresCase):
         self.change("--probe")
         self.assertEqual((self.lacks(), self.omitted()), (set(), {"tags"}))
 
-    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    @full_only
     def test_a_destination_that_was_never_probed_is_probed_by_its_first_delivery(self):
         self.create(B2)
         self.cloud.before = lambda request: DENIED if request.query.get("uploadId") == "none" else None
@@ -136,7 +136,7 @@ class CloudsTest(StoresCase):
         self.wait()
         self.assertEqual(self.lacks(), LACKS[B2])
 
-    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    @full_only
     def test_a_denial_or_a_transient_error_is_not_a_missing_feature(self):
         self.create(Wasabi)
         self.add()
@@ -148,7 +148,7 @@ class CloudsTest(StoresCase):
         self.assertIn("AccessDenied", self.failures()["key"])
         self.assertEqual((self.lacks(), self.remote.keys), (LACKS[Wasabi], {}))
 
-    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    @full_only
     def test_a_key_for_the_objects_of_one_bucket_suffices_but_nothing_loses_its_lock(self):
         self.create(R2, locks=True)
         self.cloud.before = lambda request: None if request.key or "ListObject" in request.operation else DENIED
@@ -158,7 +158,7 @@ class CloudsTest(StoresCase):
         self.assertIn("lacks older versions", self.bind())
         self.assertEqual((list(self.failures()), list(self.remote.keys)), (["locked"], ["tagged"]))
 
-    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    @full_only
     def test_unequal_parts_resume_at_r2_after_throttling_and_a_kill(self):
         self.create(R2)
         self.add()
@@ -256,7 +256,7 @@ class CloudsTest(StoresCase):
         self.assertIn("407", self.change("--proxy", proxy.url))
 
 
-@unittest.skipUnless(FULL, "needs BALLAST_FULL")
+@full_only
 class AmazonTest(Changes, Faults, ReplicationCase):
     COPY = Amazon
 

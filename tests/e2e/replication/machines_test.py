@@ -2,10 +2,9 @@
 """A source of three machines, whose leader is killed during a backlog."""
 
 import time
-import unittest
 
 import machines_case
-from cluster_case import FULL, poll_until
+from cluster_case import full_only, poll_until
 from faulty_proxy import FaultyProxy
 from hosts import Network
 from machines_case import MachinesCase
@@ -20,7 +19,7 @@ KILLS = 2
 LATENCY_SECONDS = 0.3  # of a write, so that two endpoints that worked on one key would overlap
 
 
-@unittest.skipUnless(FULL, "needs ./dev test --full")
+@full_only
 class MachinesTest(MachinesCase):
 
     def write_backlog(self, machines):

@@ -7,7 +7,7 @@ import os
 import unittest
 from urllib.parse import parse_qs, urlsplit
 
-from cluster_case import FULL, poll_until
+from cluster_case import full_only, poll_until
 from raw_client import RawClient
 from replication_case import ReplicationCase, put_in_parts
 
@@ -74,7 +74,7 @@ class ResumeTest(ReplicationCase):
         self.assert_arrived(1, 2, 3)
         self.assert_like_one_put()
 
-    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    @full_only
     def test_an_encrypted_single_put_resumes_after_a_kill(self):
         self.create()
         self.source.run("destination", "set", self.bucket, "--allow-plaintext")
@@ -146,7 +146,7 @@ class ResumeTest(ReplicationCase):
         for bucket in (self.bucket, "other"):
             self.source.run("replicate", "wait", bucket, "--limit", "1m")
 
-    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    @full_only
     def test_a_changed_destination_retries_all_failing_keys(self):
         attempts = collections.Counter()
         self.begin()
@@ -178,7 +178,7 @@ class ResumeTest(ReplicationCase):
         self.put_parts()
         self.assert_import_resumes()
 
-    @unittest.skipUnless(FULL, "needs BALLAST_FULL")
+    @full_only
     def test_an_import_resumes_a_single_put(self):
         self.create()
         self.put("key", SPLIT, ChecksumAlgorithm="SHA256")

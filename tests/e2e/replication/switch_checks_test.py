@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """What `replicate return`, `switch` and `takeover` check before they change anything."""
 
-import os
 import unittest
 
-from cluster_case import poll_until
+from cluster_case import full_only, poll_until
 from mock_clouds import Amazon
 from raw_client import RawClient
 from receiver import Receiver
@@ -13,7 +12,7 @@ from whole_store import WholeStoreCase, policy
 PUBLIC = policy({"Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::plain/*"})
 
 
-@unittest.skipUnless(os.environ.get("BALLAST_FULL"), "only with BALLAST_FULL")
+@full_only
 class SwitchChecksTest(WholeStoreCase):
 
     def setUp(self):

@@ -11,7 +11,7 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster_case import CALL_SECONDS
+from cluster_case import CALL_SECONDS, full_only
 from store_case import http_status
 from faulty_proxy import FaultyProxy
 from import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, contents, entries, future_day,
@@ -228,7 +228,7 @@ class BallastdImportTest(ImportCase):
         self.assertEqual(self.read("parts"), b"firstsecond")
         self.assert_nothing_left()
 
-    @unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs ./dev test --full")
+    @full_only
     def test_a_history_may_span_pages(self):
         set_versioning(self.old, "data", "Enabled")
         with ThreadPoolExecutor(8) as pool:

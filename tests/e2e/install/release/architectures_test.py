@@ -6,8 +6,8 @@ import random
 import unittest
 
 from chunk_replicas import replicas
-from cluster_case import poll_until
-from release_case import KEY, NATIVE, OTHER, SECRET, ReleaseCase, full_only
+from cluster_case import full_only, poll_until
+from release_case import KEY, NATIVE, OTHER, SECRET, ReleaseCase
 
 DISKS = ["disk1", "disk2", "disk3", "disk4"]
 SIZES = {"inline": 100, "packed": 20_000, "replicated": 300_000, "coded": 3_000_001, "é": 1, "z": 1, "日本": 1}

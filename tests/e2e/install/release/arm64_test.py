@@ -5,7 +5,8 @@ import re
 import unittest
 from pathlib import Path
 
-from release_case import KEY, OTHER, QEMU, SECRET, ReleaseCase, full_only
+from cluster_case import full_only
+from release_case import KEY, OTHER, QEMU, SECRET, ReleaseCase
 
 DISKS = ["disk1", "disk2", "disk3"]
 

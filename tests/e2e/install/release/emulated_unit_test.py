@@ -5,8 +5,8 @@ import re
 import subprocess
 import unittest
 
-from cluster_case import TOP
-from release_case import ARCHITECTURES, DEPS, OTHER, QEMU, QEMU_CPU, full_only
+from cluster_case import TOP, full_only
+from release_case import ARCHITECTURES, DEPS, OTHER, QEMU, QEMU_CPU
 
 BUILD = TOP / "build" / ARCHITECTURES[OTHER]
 SYSROOT = DEPS / f"sysroot-{ARCHITECTURES[OTHER]}"

@@ -6,9 +6,9 @@ import re
 import shutil
 import unittest
 
-from cluster_case import TOP
-from release_case import (ARCHITECTURES, DEPS, DIST, KEY, NATIVE, OTHER, QEMU, QEMU_CPU, SECRET, ReleaseCase, full_only,
-                          inside, needs_root)
+from cluster_case import TOP, full_only
+from release_case import (ARCHITECTURES, DEPS, DIST, KEY, NATIVE, OTHER, QEMU, QEMU_CPU, SECRET, ReleaseCase, inside,
+                          needs_root)
 
 SKOPEO = DEPS / "skopeo/bin/skopeo"
 UMOCI = DEPS / "umoci/usr/bin/umoci"

@@ -7,10 +7,11 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
+from cluster_case import full_only
 from kafka_server import MockKafka
 from ldap_server import LdapServer
 from rabbitmq_server import RabbitMq
-from release_case import ReleaseCase, full_only
+from release_case import ReleaseCase
 from vault_server import VaultServer
 
 LIBRARIES = ("libldap", "librdkafka", "librabbitmq")

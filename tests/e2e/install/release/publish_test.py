@@ -7,9 +7,9 @@ import subprocess
 import sys
 import unittest
 
-from cluster_case import CALL_SECONDS, TOP
+from cluster_case import CALL_SECONDS, TOP, full_only
 from polling import poll_until
-from release_case import ARCHITECTURES, DEPS, ReleaseCase, full_only
+from release_case import ARCHITECTURES, DEPS, ReleaseCase
 
 PUBLISH = TOP / "packaging/publish.sh"
 REGISTRY = DEPS / "docker-registry/usr/bin/docker-registry"

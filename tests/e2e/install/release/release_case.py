@@ -20,7 +20,6 @@ QEMU = shutil.which(f"qemu-{OTHER}-static", path=f"{DEPS}/qemu/usr/bin:{os.envir
 QEMU_CPU = ["-cpu", "neoverse-n1"] if OTHER == "aarch64" else []
 KEY, SECRET = "operator", "a-long-secret"
 
-full_only = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs ./dev test --full")
 needs_root = unittest.skipUnless(os.geteuid() == 0, "needs root")
 
 # The mounts exist only in the command's own namespace, and end with it.

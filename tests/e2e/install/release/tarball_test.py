@@ -7,10 +7,11 @@ import ssl
 import unittest
 from pathlib import Path
 
+from cluster_case import full_only
 from console_case import Page, console_url
 from name_server import NameServer
 from receiver import Receiver, rule, subscribe
-from release_case import DEPS, KEY, NATIVE, SECRET, ReleaseCase, full_only, inside, needs_root
+from release_case import DEPS, KEY, NATIVE, SECRET, ReleaseCase, inside, needs_root
 
 OLD_GLIBC = DEPS / f"glibc-2.28/{NATIVE}-conda-linux-gnu/sysroot"
 USER = 1234  # who has no entry in /etc/passwd
