@@ -3,20 +3,10 @@
 
 import boto3
 from botocore.config import Config
-from botocore.exceptions import ClientError
 
 from cluster_case import CALL_SECONDS, ClusterCase
 
 ENDPOINTS = ("s3gateway", "s3gateway2")
-
-
-def error_code(call, **arguments):
-    """The S3 error code of a call, or "ok"."""
-    try:
-        call(**arguments)
-    except ClientError as error:
-        return error.response["Error"]["Code"]
-    return "ok"
 
 
 class EndpointsCase(ClusterCase):

@@ -8,7 +8,7 @@ import urllib3
 
 from access_case import AccessCase, policy, statement
 from cluster_case import CALL_SECONDS
-from endpoints_case import error_code
+from s3_errors import error_code
 
 ROLE = {"RoleArn": "arn:aws:iam:::role/ignored", "RoleSessionName": "ignored"}
 

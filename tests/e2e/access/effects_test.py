@@ -6,8 +6,8 @@ import unittest
 
 from access_case import AccessCase, policy, statement
 from cluster_case import poll_until
-from endpoints_case import error_code
 from raw_client import RawClient
+from s3_errors import error_code
 from system_records import fields_of
 
 ROLE = {"RoleArn": "arn:aws:iam:::role/ignored", "RoleSessionName": "ignored"}

@@ -4,8 +4,8 @@
 import unittest
 
 from access_case import AccessCase, policy, statement
-from endpoints_case import error_code
 from raw_client import RawClient
+from s3_errors import error_code
 
 ALL_USERS = "uri=http://acs.amazonaws.com/groups/global/AllUsers"
 # The required members of operations, other than Bucket and Key.

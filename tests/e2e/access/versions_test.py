@@ -7,7 +7,7 @@ import unittest
 from access_case import AccessCase, policy, statement
 from cluster_case import poll_until
 from backdating import backdated
-from endpoints_case import error_code
+from s3_errors import error_code
 
 
 class VersionRightsTest(AccessCase):

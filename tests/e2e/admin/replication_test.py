@@ -7,12 +7,11 @@ The store is its own destination "here", with other buckets. The destination "st
 import json
 import unittest
 
-from botocore.exceptions import ClientError
-
 from admin_case import AdminCase
 from cluster_case import CALL_SECONDS
 from mock_destination import MockDestination
 from polling import poll_until
+from s3_errors import error_code
 
 SECRET = "the-secret-of-a-destination"
 
@@ -54,11 +53,6 @@ class ReplicationTest(unittest.TestCase):
         if versioned:
             self.s3.put_bucket_versioning(Bucket=name, VersioningConfiguration={"Status": "Enabled"})
         self.addCleanup(self.store.root.admin, "RemoveReplication", {"bucket": name})
-
-    def assert_refused(self, code, call, **arguments):
-        with self.assertRaises(ClientError) as caught:
-            call(**arguments)
-        self.assertEqual(caught.exception.response["Error"]["Code"], code)
 
     def keys(self, bucket):
         return [one["Key"] for one in self.s3.list_objects_v2(Bucket=bucket).get("Contents", [])]
@@ -123,7 +117,7 @@ class ReplicationTest(unittest.TestCase):
                             (("--all", "here", "--prefix", "p"), "--all takes no")):
             self.assertIn(text, self.ballast("replicate", "add", *words, status=1), words)
         self.assertEqual(self.query("replicate", "list"), {"targets": [], "store_rules": []})
-        self.assert_refused("404", self.s3.head_bucket, Bucket="unmade")
+        self.assertEqual(error_code(self.s3.head_bucket, Bucket="unmade"), "404")
         self.assertNotIn("Uploads", self.s3.list_multipart_uploads(Bucket="refused"))
         self.ballast("replicate", "add", "refused", "stuck")
         self.assertIn("itself", self.ballast("destination", "set", "stuck", "--url", self.store.url, *self.own_key,
@@ -142,10 +136,10 @@ class ReplicationTest(unittest.TestCase):
         self.assertIn(self.s3.get_object(Bucket="held", Key="k")["ReplicationStatus"], ("PENDING", "FAILED"))
         self.assertIn("--limit", self.ballast("replicate", "wait", "held", "--limit", "200ms", status=1))
         self.assertEqual(self.query("status")["replication"]["complete_unix_ms"], first["complete_unix_ms"])
-        self.assert_refused("InvalidBucketState", self.s3.put_bucket_versioning, Bucket="held",
-                            VersioningConfiguration={"Status": "Suspended"})
+        self.assertEqual(error_code(self.s3.put_bucket_versioning, Bucket="held",
+                                    VersioningConfiguration={"Status": "Suspended"}), "InvalidBucketState")
         self.s3.delete_object(Bucket="held", Key="k")
-        self.assert_refused("InvalidBucketState", self.s3.delete_bucket, Bucket="held")
+        self.assertEqual(error_code(self.s3.delete_bucket, Bucket="held"), "InvalidBucketState")
         self.assertIn("will not be sent", self.ballast("replicate", "remove", "held"))
         self.s3.delete_bucket(Bucket="held")
 
@@ -165,11 +159,11 @@ class ReplicationTest(unittest.TestCase):
         key = self.store.new_key("--user", "owner")
         owner, other = self.store.s3(*key), self.store.s3(*self.store.new_key("--user", "other"))
         put = {"Bucket": "owned", "ReplicationConfiguration": rules("owned-copy")}
-        self.assert_refused("XMinioAdminRemoteTargetNotFoundError", owner.put_bucket_replication, **put)
+        self.assertEqual(error_code(owner.put_bucket_replication, **put), "XMinioAdminRemoteTargetNotFoundError")
         bind = {"bucket": "owned", "destination": "here", "remote_bucket": "owned-copy", "bind_only": True}
         self.assertEqual(self.store.http(*key).admin("AddReplication", bind).code, "PERMISSION_DENIED")
         self.assertEqual(self.store.root.admin("AddReplication", bind).code, "OK")
-        self.assert_refused("AccessDenied", other.put_bucket_replication, **put)
+        self.assertEqual(error_code(other.put_bucket_replication, **put), "AccessDenied")
 
         def set_rule(status):
             reply = self.store.http(*key).client.send("PUT", "/owned", "replication", body=(
@@ -194,9 +188,10 @@ class ReplicationTest(unittest.TestCase):
         self.assertEqual(self.keys("owned-copy"), ["a"])
 
         for call in (other.get_bucket_replication, other.delete_bucket_replication):
-            self.assert_refused("AccessDenied", call, Bucket="owned")
+            self.assertEqual(error_code(call, Bucket="owned"), "AccessDenied")
         owner.delete_bucket_replication(Bucket="owned")
-        self.assert_refused("ReplicationConfigurationNotFoundError", owner.get_bucket_replication, Bucket="owned")
+        self.assertEqual(error_code(owner.get_bucket_replication, Bucket="owned"),
+                         "ReplicationConfigurationNotFoundError")
         self.assertEqual(self.query("replicate", "list", "owned")["targets"][0]["rules"], [])
 
     def test_the_rule_for_all_buckets_covers_later_ones_and_only_the_store_changes_it(self):

@@ -8,7 +8,8 @@ from unittest import mock
 
 from encryption_case import DEFAULT, SSE_C, SSE_S3, refusal, reported
 import paused_writes
-from endpoints_case import ENDPOINTS, EndpointsCase, error_code
+from endpoints_case import ENDPOINTS, EndpointsCase
+from s3_errors import error_code
 
 
 class DefaultsTest(EndpointsCase):

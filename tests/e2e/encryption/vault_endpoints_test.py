@@ -9,7 +9,7 @@ import boto3
 
 from cluster_case import BINARIES, CALL_SECONDS, full_only, poll_until
 from encryption_case import BUCKET
-from endpoints_case import error_code
+from s3_errors import error_code
 from vault_case import DATA, KMS, VaultCase
 
 

@@ -15,7 +15,8 @@ from cluster_case import full_only
 from conda_tools import find, needs
 from kafka_server import MockKafka
 from receiver import ALL_EVENTS, subscribe
-from switch_case import BALLASTD, ROOT, SwitchCase, outcome, root_variables
+from s3_errors import error_code
+from switch_case import BALLASTD, ROOT, SwitchCase, root_variables
 
 
 class BrokerBacklogTest(SwitchCase):
@@ -84,8 +85,8 @@ class BrokerBacklogTest(SwitchCase):
         subscribe(s3, "files", {"QueueArn": "arn:minio:sqs::_:kafka", "Events": ALL_EVENTS})
 
         def is_full():
-            outcome(s3.delete_objects, Bucket="files", Delete={"Objects": [{"Key": f"{n:900}"} for n in range(500)]})
-            return outcome(s3.put_object, Bucket="files", Key="k") == "SlowDown"
+            error_code(s3.delete_objects, Bucket="files", Delete={"Objects": [{"Key": f"{n:900}"} for n in range(500)]})
+            return error_code(s3.put_object, Bucket="files", Key="k") == "SlowDown"
         self.wait_until(is_full, "the refusal")
         self.assertIn("its queue is full, and writes are refused", str(root.admin("GetStatus", {}).responses))
         s3.put_object(Bucket="other", Key="k")

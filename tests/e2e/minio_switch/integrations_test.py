@@ -14,7 +14,8 @@ from kafka_server import MockKafka
 from ldap_server import LdapServer, available
 from local_cluster import ClusterError, free_ports
 from receiver import Receiver, rule, subscribe
-from switch_case import BALLASTD, ROOT, SwitchCase, outcome, root_variables
+from s3_errors import error_code
+from switch_case import BALLASTD, ROOT, SwitchCase, root_variables
 from vault_server import VaultServer
 
 SECRET = "secret-of-the-service"
@@ -259,9 +260,9 @@ class FileTest(IntegrationCase):
         command, s3 = (*self.command, "--provision", "store.json"), self.client(attempts=1)
         vault.seal()
         self.assertIn("6 created", self.run_ballastd(*command, T=tokens[0]))
-        self.assertEqual(outcome(s3.put_object, Bucket="safe", Key="a"), "ServiceUnavailable")
+        self.assertEqual(error_code(s3.put_object, Bucket="safe", Key="a"), "ServiceUnavailable")
         vault.unseal()
-        self.wait_until(lambda: outcome(s3.put_object, Bucket="safe", Key="a", Body=SECRET) == "ok", "a write")
+        self.wait_until(lambda: error_code(s3.put_object, Bucket="safe", Key="a", Body=SECRET) == "ok", "a write")
         self.await_health("kms_vault", "OK")
         self.assertIn("--force", self.integration("remove", "kms_vault", status=1))
         self.admin("ChangeConfig", "FAILED_PRECONDITION", reset_lines="kms_vault")
@@ -269,7 +270,7 @@ class FileTest(IntegrationCase):
         vault.seal()
         self.assertIn("0 created", self.run_ballastd(*command, T=tokens[1]))
         vault.unseal()
-        self.wait_until(lambda: outcome(self.client().get_object, Bucket="safe", Key="a") == "ok", "a read")
+        self.wait_until(lambda: error_code(self.client().get_object, Bucket="safe", Key="a") == "ok", "a read")
 
     @full_only
     def test_the_first_bucket_key_is_wrapped_by_the_vault_of_the_same_file(self):

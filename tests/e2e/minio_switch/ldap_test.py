@@ -13,7 +13,8 @@ from pathlib import Path
 from cluster_case import CALL_SECONDS
 from conda_tools import find, needs
 from ldap_server import LOOKUP_PASSWORD, PASSWORD, PEOPLE, LdapServer, assume_role
-from switch_case import BALLASTD, ROOT, SwitchCase, outcome, root_variables
+from s3_errors import error_code
+from switch_case import BALLASTD, ROOT, SwitchCase, root_variables
 
 FIXTURE = Path(__file__).resolve().parent / "fixtures/ldap.tar.xz"
 HOME = {"Version": "2012-10-17", "Statement": [
@@ -38,7 +39,7 @@ class LdapCase(SwitchCase):
     def rights(self):
         """The objects that each user's key may write."""
         clients = {name: self.client((f"of-{name}", f"secret-of-{name}")) for name in RIGHTS}
-        return {name: [key for key in (*RIGHTS, "other") if outcome(s3.put_object, Bucket="files", Key=key) == "ok"]
+        return {name: [key for key in (*RIGHTS, "other") if error_code(s3.put_object, Bucket="files", Key=key) == "ok"]
                 for name, s3 in clients.items()}
 
     def mappings(self):

@@ -5,7 +5,8 @@ import boto3
 from botocore.config import Config
 
 import machines_case
-from switch_case import outcome, root_variables
+from s3_errors import error_code
+from switch_case import root_variables
 
 OLD, NEW = ("old-root", "old-password"), ("new-root", "new-password")
 APPLICATION = ("application", "application-secret")
@@ -27,7 +28,7 @@ class PeersTest(machines_case.MachinesCase):
         settings = {"endpoint_url": machine.url, "region_name": "us-east-1", "config": Config(proxies={})}
         clients = {pair: boto3.client("s3", aws_access_key_id=pair[0], aws_secret_access_key=pair[1], **settings)
                    for pair in (OLD, NEW, APPLICATION)}
-        return [pair for pair, s3 in clients.items() if outcome(s3.list_objects_v2, Bucket="files") == "ok"]
+        return [pair for pair, s3 in clients.items() if error_code(s3.list_objects_v2, Bucket="files") == "ok"]
 
     def test_a_node_with_the_previous_pair_does_not_undo_the_change(self):
         (self.scratch / "store.yaml").write_text(

@@ -13,8 +13,9 @@ from pathlib import Path
 
 from cluster_case import full_only
 from conda_tools import find, needs
+from s3_errors import error_code
 from store_case import BALLASTD
-from switch_case import ROOT, SwitchCase, foreign_files, outcome, root_variables
+from switch_case import ROOT, SwitchCase, foreign_files, root_variables
 
 sys.path.append(str(Path(__file__).parent.parent / "s3_import"))
 from import_case import contents, entries, future_day, put_in_parts, set_versioning  # noqa: E402
@@ -25,8 +26,8 @@ FOUR = [f"four{number}" for number in range(1, 5)]
 
 def state(s3):
     return {name: (contents(s3, name), [entry["VersionId"] for entry in entries(s3, name)],
-                   s3.get_bucket_versioning(Bucket=name).get("Status"), outcome(s3.get_bucket_policy, Bucket=name),
-                   outcome(s3.get_bucket_lifecycle_configuration, Bucket=name))
+                   s3.get_bucket_versioning(Bucket=name).get("Status"), error_code(s3.get_bucket_policy, Bucket=name),
+                   error_code(s3.get_bucket_lifecycle_configuration, Bucket=name))
             for name in (bucket["Name"] for bucket in s3.list_buckets()["Buckets"])}
 
 
@@ -119,7 +120,7 @@ class PrepareTest(SwitchCase):
         self.kill_minio()
         self.assertIn("copied at the switch: 3\n", self.run_ballastd(*command))
         self.assertEqual(state(s3), wanted)
-        self.assertEqual(outcome(self.client(("alice", "alice-secret")).list_buckets), "InvalidAccessKeyId")
+        self.assertEqual(error_code(self.client(("alice", "alice-secret")).list_buckets), "InvalidAccessKeyId")
         s3.delete_object(Bucket="plain", Key="same")
         restorable = self.call("ballast", "deleted", "plain")
         self.assertEqual(["plain/same" in restorable, "plain/deleted" in restorable], [True, False])

@@ -13,12 +13,12 @@ from pathlib import Path
 
 import boto3
 from botocore.config import Config
-from botocore.exceptions import ClientError
 from botocore.handlers import add_expect_header
 
 from cluster_case import CALL_SECONDS, poll_until
 from conda_tools import OFFLINE, find
 from local_cluster import free_ports
+from s3_errors import error_code
 from store_case import BALLASTD, StoreCase
 
 ROOT = ("storage-admin", "correct horse battery")
@@ -26,15 +26,6 @@ ROOT = ("storage-admin", "correct horse battery")
 
 def root_variables(pair=ROOT):
     return {"MINIO_ROOT_USER": pair[0], "MINIO_ROOT_PASSWORD": pair[1]}
-
-
-def outcome(call, **arguments):
-    """"ok", or the code of the error."""
-    try:
-        call(**arguments)
-        return "ok"
-    except ClientError as error:
-        return error.response["Error"]["Code"]
 
 
 def foreign_files(*disks):
@@ -131,7 +122,7 @@ class SwitchCase(StoreCase):
         return client
 
     def working(self, *pairs):
-        return [pair for pair in pairs if outcome(self.client(pair).list_buckets) == "ok"]
+        return [pair for pair in pairs if error_code(self.client(pair).list_buckets) == "ok"]
 
     def buckets(self, pair=ROOT):
         return [bucket["Name"] for bucket in self.client(pair).list_buckets()["Buckets"]]

@@ -16,8 +16,9 @@ from botocore.exceptions import BotoCoreError, ClientError
 from cluster_case import CALL_SECONDS
 from conda_tools import find, needs
 from disk_case import flip_bit
+from s3_errors import error_code
 from store_case import BALLASTD
-from switch_case import ROOT, SwitchCase, foreign_files, outcome, root_variables
+from switch_case import ROOT, SwitchCase, foreign_files, root_variables
 
 KEYS = {name: (name, f"{name}-secret") for name in ("gallery", "analyst", "auditor", "uploader", "former", "intern",
                                                     "thumbnails", "gallery-ci", "backup", "viewer")}
@@ -85,15 +86,15 @@ class SwitchTest(MinioCase):
             for bucket, key in PROBED:
                 scratch = {"Bucket": bucket, "Key": f"{key}-{name}"}
                 prefix = key[:key.rfind("/") + 1]
-                seen[name, "get", bucket, key] = outcome(s3.get_object, Bucket=bucket, Key=key)
-                seen[name, "list", bucket, prefix] = outcome(s3.list_objects_v2, Bucket=bucket, Prefix=prefix)
-                seen[name, "put", bucket, key] = outcome(s3.put_object, **scratch, Body=b"new")
-                seen[name, "delete", bucket, key] = outcome(s3.delete_object, **scratch)
-            seen[name, "create"] = outcome(s3.create_bucket, Bucket=f"of-{name}")
-            outcome(self.client().delete_bucket, Bucket=f"of-{name}")
-            seen[name, "policy"] = outcome(s3.get_bucket_policy, Bucket="site")
-            seen[name, "versioning"] = outcome(s3.put_bucket_versioning, Bucket="photos",
-                                               VersioningConfiguration={"Status": "Enabled"})
+                seen[name, "get", bucket, key] = error_code(s3.get_object, Bucket=bucket, Key=key)
+                seen[name, "list", bucket, prefix] = error_code(s3.list_objects_v2, Bucket=bucket, Prefix=prefix)
+                seen[name, "put", bucket, key] = error_code(s3.put_object, **scratch, Body=b"new")
+                seen[name, "delete", bucket, key] = error_code(s3.delete_object, **scratch)
+            seen[name, "create"] = error_code(s3.create_bucket, Bucket=f"of-{name}")
+            error_code(self.client().delete_bucket, Bucket=f"of-{name}")
+            seen[name, "policy"] = error_code(s3.get_bucket_policy, Bucket="site")
+            seen[name, "versioning"] = error_code(s3.put_bucket_versioning, Bucket="photos",
+                                                  VersioningConfiguration={"Status": "Enabled"})
             host = self.url.replace("//", f"//{pair[0]}:{pair[1]}@")
             seen[name, "admin"] = self.call(
                 "sh", "-c", "mc admin user list k >/dev/null 2>&1 && printf ok || printf 403", MC_HOST_k=host)
@@ -137,8 +138,8 @@ class SwitchTest(MinioCase):
         self.call("mc", "admin", "user", "remove", "m", "auditor")
         self.stop()
         self.assertIn("are no longer read", self.run_ballastd(*command))
-        self.assertEqual(outcome(self.client().get_object, Bucket="site", Key="draft"), "NoSuchKey")
-        self.assertEqual(outcome(self.client(KEYS["auditor"]).get_object, Bucket="site", Key="public/page"),
+        self.assertEqual(error_code(self.client().get_object, Bucket="site", Key="draft"), "NoSuchKey")
+        self.assertEqual(error_code(self.client(KEYS["auditor"]).get_object, Bucket="site", Key="public/page"),
                          "InvalidAccessKeyId")
         self.stop()
         self.assertEqual(foreign_files(*disks), files)
@@ -156,9 +157,9 @@ class SwitchTest(MinioCase):
             changed = {request for request, result in self.rights().items() if result != revoked[request]}
             self.assertEqual({request for request in changed if "auditor" not in request and "draft" not in request},
                              set())
-            self.assertEqual(outcome(self.client(KEYS["auditor"]).get_object, Bucket="site", Key="public/page"),
+            self.assertEqual(error_code(self.client(KEYS["auditor"]).get_object, Bucket="site", Key="public/page"),
                              "InvalidAccessKeyId")
-            self.assertEqual(outcome(self.client().get_object, Bucket="site", Key="draft"), "NoSuchKey")
+            self.assertEqual(error_code(self.client().get_object, Bucket="site", Key="draft"), "NoSuchKey")
             self.stop()
 
 

@@ -12,7 +12,8 @@ import urllib.request
 
 from cluster_case import poll_until
 from receiver import Receiver, rule, subscribe
-from endpoints_case import ENDPOINTS, EndpointsCase, error_code
+from endpoints_case import ENDPOINTS, EndpointsCase
+from s3_errors import error_code
 
 NUMBERS = itertools.count(1)
 PUT, DELETE = "s3:ObjectCreated:Put", "s3:ObjectRemoved:Delete"

@@ -5,8 +5,8 @@ import unittest
 
 from cluster_case import full_only, poll_until
 from mock_clouds import R2
-from replication_case import outcome
 from restore_case import RestoreCase
+from s3_errors import error_code
 
 
 class AfterSwitchTest(RestoreCase):
@@ -63,7 +63,7 @@ class AfterSwitchTest(RestoreCase):
         away.run("undelete", "site", "--since", "1h")
         home.wait()
         self.assertEqual(away.bodies("site"), {"key": b"old", "unwanted": b"old"})
-        self.assertEqual(outcome(away.s3.put_object, Bucket="site", Key="key"), "StoreMoved")
+        self.assertEqual(error_code(away.s3.put_object, Bucket="site", Key="key"), "StoreMoved")
         home.create_bucket("site", versioned=False)
         home.s3.put_object(Bucket="site", Key="key", Body=b"uploaded")
         home.run("replicate", "add", "site", away.directory.name)

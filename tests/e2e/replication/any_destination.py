@@ -6,7 +6,8 @@ import os
 import time
 
 from cluster_case import poll_until
-from replication_case import PART, future_day, moment_between, now_ms, outcome, put_in_parts
+from replication_case import PART, future_day, moment_between, now_ms, put_in_parts
+from s3_errors import error_code
 from s3_stores import Ballast
 
 ODD_KEYS = ("a b+c%20&=?#", "ünï/ço€de", "a.b", "a/b", "a0")
@@ -75,8 +76,8 @@ class Changes:
         def put_with_a_short_retention():
             ends.append(now_ms() // 1000 + 1 + len(ends))
             until = datetime.datetime.fromtimestamp(ends[-1], datetime.timezone.utc)
-            return outcome(self.put, key="key", body=b"x", ObjectLockMode="COMPLIANCE",
-                           ObjectLockRetainUntilDate=until) == "ok"
+            return error_code(self.put, key="key", body=b"x", ObjectLockMode="COMPLIANCE",
+                              ObjectLockRetainUntilDate=until) == "ok"
         poll_until(put_with_a_short_retention, 10, "the retention is accepted")
         poll_until(lambda: now_ms() > 1000 * ends[-1], 10, "the retention ends")
         self.replicate()

@@ -9,7 +9,7 @@ import urllib.request
 
 from cluster_case import TOP, full_only, poll_until
 from faulty_proxy import FaultyProxy
-from replication_case import outcome
+from s3_errors import error_code
 from whole_store import SECRET, WholeStoreCase
 
 
@@ -82,7 +82,7 @@ class AttributesTest(WholeStoreCase):
         source.run("replicate", "remove", "--all")
         copy.run("replicate", "promote")
         self.assert_same_access(paths)
-        self.assertEqual([outcome(copy.client(user, SECRET).get_object, **at("alices/bobs"))
+        self.assertEqual([error_code(copy.client(user, SECRET).get_object, **at("alices/bobs"))
                           for user in ("alice", "bob")], ["AccessDenied", "ok"])
 
         copy.s3.put_object_acl(**at("site/open"), ACL="private")

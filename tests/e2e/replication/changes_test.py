@@ -8,7 +8,8 @@ import urllib.request
 
 from any_destination import Changes
 from cluster_case import poll_until
-from replication_case import PART, ReplicationCase, moment_between, outcome, put_in_parts
+from replication_case import PART, ReplicationCase, moment_between, put_in_parts
+from s3_errors import error_code
 
 
 class ChangesTest(Changes, ReplicationCase):
@@ -94,7 +95,7 @@ class ChangesTest(Changes, ReplicationCase):
         with self.held() as await_write:
             self.delete("key")
             await_write()
-            self.assertEqual(outcome(self.s3.delete_bucket, Bucket=self.bucket), "InvalidBucketState")
+            self.assertEqual(error_code(self.s3.delete_bucket, Bucket=self.bucket), "InvalidBucketState")
         self.wait()
         self.s3.delete_bucket(Bucket=self.bucket)
         self.assertEqual(len(self.copy.entries(self.bucket)["key"]), 2)

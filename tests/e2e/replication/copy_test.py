@@ -7,7 +7,8 @@ import unittest
 
 from cluster_case import full_only, poll_until
 from faulty_proxy import FaultyProxy
-from replication_case import moment_between, outcome
+from replication_case import moment_between
+from s3_errors import error_code
 from whole_store import SECRET, WholeStoreCase, policy
 
 BODY = os.urandom(20_000)
@@ -152,7 +153,7 @@ class CopyTest(WholeStoreCase):
         copy.s3.put_object_legal_hold(Bucket="other", Key="key", LegalHold={"Status": "ON"})
         source.s3.delete_object(Bucket="photos", Key="key", VersionId=version)
         source.wait("photos")
-        self.assertEqual(outcome(copy.s3.head_object, Bucket="other", Key="key"), "ok")
+        self.assertEqual(error_code(copy.s3.head_object, Bucket="other", Key="key"), "ok")
 
         source.run("replicate", "remove", "photos")
         [report] = copy.query("replicate", "status")["sources"]

@@ -9,7 +9,8 @@ import unittest
 from any_destination import Faults
 from cluster_case import poll_until
 from raw_client import RawClient
-from replication_case import ReplicationCase, outcome
+from replication_case import ReplicationCase
+from s3_errors import error_code
 
 
 class FaultsTest(Faults, ReplicationCase):
@@ -46,7 +47,7 @@ class FaultsTest(Faults, ReplicationCase):
                       for keys in ((key["id"], key["secret"]), self.source.keys))
         path = f"/{self.bucket}/forged"
         self.assertEqual(user.send("PUT", path, headers={"x-amz-ballast-replica": origin}, body=b"x").status, 403)
-        self.assertEqual(outcome(self.s3.head_object, **self.at("forged")), "404")
+        self.assertEqual(error_code(self.s3.head_object, **self.at("forged")), "404")
         self.assertEqual(user.send("PUT", path, body=b"x").status, 200)
         for request in ({"method": "GET", "path": "/minio/admin/v3/list-remote-targets",
                          "query": {"bucket": self.bucket, "type": ""}},

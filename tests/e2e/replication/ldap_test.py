@@ -6,8 +6,9 @@ import unittest
 from cluster_case import CALL_SECONDS, full_only, poll_until
 from faulty_proxy import FaultyProxy
 from ldap_server import LdapServer, assume_role
+from s3_errors import error_code
 from system_records import fields_of
-from whole_store import SECRET, WholeStoreCase, outcome, policy
+from whole_store import SECRET, WholeStoreCase, policy
 
 
 class LdapTest(WholeStoreCase):
@@ -181,7 +182,7 @@ class LdapTest(WholeStoreCase):
         # The fence holds at once, while the key works until it leaves the endpoint's cache.
         alice = self.home.client("alice", SECRET)
         self.addCleanup(alice.close)
-        self.assertIn(outcome(alice.put_object, Bucket="files", Key="late"),
+        self.assertIn(error_code(alice.put_object, Bucket="files", Key="late"),
                       ("StoreMoved", "InvalidAccessKeyId", "AccessDenied"))
         self.await_rights(self.home, alice="none")
         self.await_rights(self.away, alice="write", bob="write")

@@ -7,7 +7,7 @@ import unittest
 from cluster_case import full_only, poll_until
 from faulty_proxy import FaultyProxy
 from raw_client import RawClient
-from replication_case import outcome
+from s3_errors import error_code
 from s3_stores import Ballast
 from whole_store import SECRET, WholeStoreCase, policy
 
@@ -159,7 +159,7 @@ class RecoveryTest(WholeStoreCase):
         self.await_public(home)
         self.assertEqual(self.bucket_settings(home), settings)
         self.assertEqual(copy.s3.get_bucket_lifecycle_configuration(Bucket="photos")["Rules"][0]["ID"], "own")
-        self.assertEqual(outcome(copy.s3.get_bucket_policy, Bucket="photos"), "NoSuchBucketPolicy")
+        self.assertEqual(error_code(copy.s3.get_bucket_policy, Bucket="photos"), "NoSuchBucketPolicy")
         changes = copy.run("replicate", "promote", "--dry-run")
         self.assertIn(f"key {home.keys[0]} is enabled", changes)
         self.assertIn("bucket photos gets the source's lifecycle, quota, ACL, policy", changes)

@@ -14,8 +14,6 @@ import types
 import unittest
 from pathlib import Path
 
-from botocore.exceptions import ClientError
-
 from cluster_case import LOG_LINES, poll_until
 from faulty_proxy import FaultyProxy
 from s3_stores import Ballast
@@ -44,15 +42,6 @@ def put_in_parts(s3, bucket, key, parts, **arguments):
     listed = [{"PartNumber": number, "ETag": s3.upload_part(**upload, PartNumber=number, Body=body)["ETag"]}
               for number, body in enumerate(parts, 1)]
     return s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": listed})
-
-
-def outcome(call, **arguments):
-    """The S3 error code of a call, or "ok"."""
-    try:
-        call(**arguments)
-    except ClientError as error:
-        return error.response["Error"]["Code"]
-    return "ok"
 
 
 class StoresCase(unittest.TestCase):

@@ -11,8 +11,9 @@ from conda_tools import needs
 from mock_clouds import B2, R2, Amazon, Wasabi
 from mock_store import error
 from receiver import Receiver, rule, subscribe
-from replication_case import PART, now_ms, outcome, put_in_parts
+from replication_case import PART, now_ms, put_in_parts
 from restore_case import RestoreCase
+from s3_errors import error_code
 from s3_stores import Ballast, Minio
 from vault_server import VaultServer
 from wrong_clock import needs_wrong_clock, shifted
@@ -274,7 +275,7 @@ class StoredCopyTest(RestoreCase):
         self.assertRegex(new.run("get", ".ballast/s3/recovery/restore", "-"),  # later releases must resume from it
                          r'(?m)^{"generation":"[^"]+","source":"[^"]+","stage":1,"with_deleted":false}$')
         self.assertEqual((set(self.anonymous(new).values()), self.rights(new, "alice", "site")), ({403}, "none"))
-        self.assertEqual(outcome(new.s3.get_bucket_lifecycle_configuration, Bucket="site"),
+        self.assertEqual(error_code(new.s3.get_bucket_lifecycle_configuration, Bucket="site"),
                          "NoSuchLifecycleConfiguration")
         self.add_user(new, "early", "readwrite")  # like a user of the new store's identity provider
         self.assertEqual(self.rights(new, "early", "site"), "none")
@@ -336,7 +337,7 @@ class OldCopyTest(RestoreCase):
             store.kill()
             store.environment.update(shifted("+56d"))
             store.spawn("ballastd", "disk", "--lifecycle-interval", "1s")
-            store.wait_until(lambda: outcome(store.s3.list_buckets) == "RequestTimeTooSkewed")
+            store.wait_until(lambda: error_code(store.s3.list_buckets) == "RequestTimeTooSkewed")
         self.restore(new, copy)
         self.assertIn("in logs (delayed by up to 56 days)", new.run("clock"))
         self.assertIn("logs/key", new.run("ls"))

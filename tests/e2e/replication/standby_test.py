@@ -8,7 +8,7 @@ import unittest
 from cluster_case import TOP, poll_until, scaled
 from faulty_proxy import FaultyProxy
 from raw_client import RawClient
-from replication_case import outcome
+from s3_errors import error_code
 from s3_stores import Ballast
 from whole_store import SECRET, WholeStoreCase, policy
 
@@ -56,7 +56,7 @@ class StandbyTest(WholeStoreCase):
         self.assertEqual(self.to_be_enabled("thief"), [True])
         self.assertEqual(self.rights(self.copy, "thief", "data"), "none")
         self.assertEqual(self.copy.s3.get_bucket_tagging(Bucket="target")["TagSet"], [{"Key": "a", "Value": "b"}])
-        self.assertEqual(outcome(self.copy.s3.get_bucket_lifecycle_configuration, Bucket="target"),
+        self.assertEqual(error_code(self.copy.s3.get_bucket_lifecycle_configuration, Bucket="target"),
                          "NoSuchLifecycleConfiguration")
         before = self.copy.entries("target")
         for keys in (source.keys, ("thief", SECRET), ()):
@@ -230,7 +230,7 @@ class TransferTest(WholeStoreCase):
         self.assertIn("replication did not create", source.run("replicate", "status", "theirs"))
         copy.run("replicate", "promote")
         self.assertEqual(self.admin(copy, "GetUser", name="bob")["buckets"], ["unused"])
-        self.assertEqual(outcome(copy.s3.get_bucket_tagging, Bucket="theirs"), "NoSuchTagSet")
+        self.assertEqual(error_code(copy.s3.get_bucket_tagging, Bucket="theirs"), "NoSuchTagSet")
         self.assertEqual([copy.bodies(bucket) for bucket in ("reused", "theirs")], [{"key": b"alice's"}, {}])
         copy.run("replicate", "demote")
         source.run("replicate", "add", "theirs", copy.directory.name)

@@ -11,7 +11,7 @@ from admin_case import HttpCaller
 from cluster_case import full_only
 from machine_faults import leave_free
 from machines_case import FOUNDER, MachinesCase
-from replication_case import outcome
+from s3_errors import error_code
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
 from s3_stores import WAIT_LIMIT
 from whole_store import SECRET
@@ -38,7 +38,7 @@ class SwitchMachinesTest(MachinesCase):
 
     def write(self, s3):
         key, body = os.urandom(8).hex(), os.urandom(20_000)
-        if (code := outcome(s3.put_object, Bucket=BUCKET, Key=key, Body=body)) == "ok":
+        if (code := error_code(s3.put_object, Bucket=BUCKET, Key=key, Body=body)) == "ok":
             self.written[key] = body
         return code
 

@@ -15,7 +15,8 @@ from cluster_case import TOP, full_only, poll_until
 from faulty_proxy import FaultyProxy
 from mock_clouds import Amazon
 from raw_client import RawClient
-from replication_case import future_day, now_ms, outcome
+from replication_case import future_day, now_ms
+from s3_errors import error_code
 from whole_store import SECRET, WholeStoreCase, policy
 
 REPLICATION_KEY = ("replication", "the-copys-secret")
@@ -67,7 +68,7 @@ class SwitchTest(WholeStoreCase):
         return done.responses[-1]["result"] == "done"
 
     def writers(self, key="probe"):
-        return [store for store, s3 in self.apps.items() if outcome(s3.put_object, Bucket="plain", Key=key) == "ok"]
+        return [store for store, s3 in self.apps.items() if error_code(s3.put_object, Bucket="plain", Key=key) == "ok"]
 
     def findings(self, store):
         found = self.admin(store, "GetStatus")["findings"]
@@ -119,7 +120,7 @@ class SwitchTest(WholeStoreCase):
         self.delete(home, "deleted")
         with self.load() as written:
             self.assertGreater(home.query(*self.line("switch"))["refused_ms"], 0)
-            self.assertEqual(outcome(home.s3.put_object, Bucket="plain", Key="late"), "StoreMoved")
+            self.assertEqual(error_code(home.s3.put_object, Bucket="plain", Key="late"), "StoreMoved")
             home.s3.put_object(Bucket="scratch", Key="local")
             self.assertNotIn("deleted", away.listing("plain"))
             self.delete(away, "changed")
@@ -130,8 +131,8 @@ class SwitchTest(WholeStoreCase):
         self.assertEqual(set(home.listing("plain")), {"kept", *written})
         self.assertEqual(home.s3.get_object_tagging(Bucket="history", Key="kept")["TagSet"], tags)
         self.assertEqual(home.listing("scratch"), ["local"])
-        self.assertEqual(outcome(home.s3.list_objects_v2, Bucket="own"), "NoSuchBucket")
-        self.assertEqual(outcome(away.s3.put_object, Bucket="plain", Key="late"), "StoreMoved")
+        self.assertEqual(error_code(home.s3.list_objects_v2, Bucket="own"), "NoSuchBucket")
+        self.assertEqual(error_code(away.s3.put_object, Bucket="plain", Key="late"), "StoreMoved")
         away.s3.put_object(Bucket="own", Key="local")
         self.assertEqual(self.configuration(), before)
         away.run("replicate", "promote")
@@ -193,7 +194,7 @@ class SwitchTest(WholeStoreCase):
         self.add_user(self.home, "late", "readwrite")
         poll_until(lambda: "failing" in self.home.run("replicate", "status", status=None), 30, "the transfer fails")
         self.assertTrue(self.step("switch", steps=0))
-        self.assertEqual(outcome(self.apps[self.away].put_object, Bucket="plain", Key="moved"), "ok")
+        self.assertEqual(error_code(self.apps[self.away].put_object, Bucket="plain", Key="moved"), "ok")
 
     @full_only
     def test_a_switch_is_refused_while_the_settings_keep_failing(self):
@@ -251,7 +252,7 @@ class SwitchTest(WholeStoreCase):
         away.s3.delete_bucket(Bucket="dropped")
         home.start()
         poll_until(lambda: "replicate return" in self.findings(home), 60, "the source notices")
-        self.assertEqual(outcome(home.s3.put_object, Bucket="plain", Key="late"), "StoreMoved")
+        self.assertEqual(error_code(home.s3.put_object, Bucket="plain", Key="late"), "StoreMoved")
         expected = home.query(*self.line("return", "--dry-run"))["unsent"]
         unsent = {write["key"]: write["id"] for write in home.query(*self.line("return"))["unsent"]}
         self.assertEqual(list(unsent), [write["key"] for write in expected])
@@ -260,7 +261,7 @@ class SwitchTest(WholeStoreCase):
         for store in (home, away):
             self.assert_bodies(store, kept=b"first", changed=b"away")
             self.assertEqual(store.bodies("locked"), {"held": b"away"})
-            self.assertEqual(outcome(store.s3.list_objects_v2, Bucket="dropped"), "NoSuchBucket")
+            self.assertEqual(error_code(store.s3.list_objects_v2, Bucket="dropped"), "NoSuchBucket")
         self.assertEqual(self.admin(home, "ListReplication")["store_rules"], before)
         for key, identifier in unsent.items():
             home.run("undelete", key, "--id", identifier, "--overwrite")
@@ -281,7 +282,7 @@ class SwitchTest(WholeStoreCase):
             home.s3.put_object(Bucket=bucket, Key="stale")
             poll_until(lambda: any(path.startswith(f"/{bucket}") for path in refused), 30, "it is refused")
         self.assertEqual(away.listing("plain"), [])
-        self.assertEqual(outcome(away.s3.list_objects_v2, Bucket="later"), "NoSuchBucket")
+        self.assertEqual(error_code(away.s3.list_objects_v2, Bucket="later"), "NoSuchBucket")
         home.run("replicate", "add", "later", f"{away.directory.name}/renamed")
         poll_until(lambda: away.listing("renamed") == ["stale"], 20, "other rules still deliver")
 
@@ -319,7 +320,7 @@ class SwitchTest(WholeStoreCase):
 
         def observe(exchange):
             if exchange.writes() and exchange.key == "held":
-                on_arrival.add(outcome(away.s3.get_bucket_policy, Bucket="vault"))
+                on_arrival.add(error_code(away.s3.get_bucket_policy, Bucket="vault"))
             if SECRET.encode() in exchange.request_body and not self.admin(away, "GetSwitchState")["promoted"]:
                 disabled_before_transfer.extend(
                     key.get("disabled") for key in self.admin(away, "ListKeys")["keys"] if key["id"] == "app")
@@ -347,7 +348,7 @@ class SwitchTest(WholeStoreCase):
             for key in (f"loose-{command}", f"logs/{command}"):
                 old.run("put", os.path.abspath(__file__), key)
             for bucket in ("plain", command):
-                self.assertEqual(outcome(old.s3.put_object, Bucket=bucket, Key="late"), "StoreMoved")
+                self.assertEqual(error_code(old.s3.put_object, Bucket=bucket, Key="late"), "StoreMoved")
         self.assertIn("loose-switch", home.run("ls"))
         self.assertNotIn("loose-switch", away.run("ls"))
 

@@ -4,7 +4,8 @@
 import json
 
 from admin_case import HttpCaller
-from replication_case import StoresCase, outcome
+from replication_case import StoresCase
+from s3_errors import error_code
 from s3_stores import Ballast
 
 SECRET = "a-secret-of-the-source"
@@ -45,8 +46,8 @@ class WholeStoreCase(StoresCase):
         """Returns "none", "read" or "write". It changes nothing, because the object to tag does not exist."""
         s3 = store.client(key, secret)
         try:
-            if outcome(s3.put_object_tagging, Bucket=bucket, Key="missing", Tagging={"TagSet": []}) == "NoSuchKey":
+            if error_code(s3.put_object_tagging, Bucket=bucket, Key="missing", Tagging={"TagSet": []}) == "NoSuchKey":
                 return "write"
-            return "read" if outcome(s3.list_objects_v2, Bucket=bucket) == "ok" else "none"
+            return "read" if error_code(s3.list_objects_v2, Bucket=bucket) == "ok" else "none"
         finally:
             s3.close()

@@ -12,8 +12,9 @@ import unittest
 
 import paused_writes
 from cluster_case import FULL, full_only, poll_until, scaled
-from endpoints_case import ENDPOINTS, EndpointsCase, error_code
+from endpoints_case import ENDPOINTS, EndpointsCase
 from paused_writes import KEY, LARGE_BYTES, SMALL_BYTES
+from s3_errors import error_code
 
 CHUNKED_BYTES = 200_000
 PROMPTLY = 0.005  # seconds between polls for a state that soon passes

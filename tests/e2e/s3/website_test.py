@@ -6,7 +6,7 @@ import re
 import unittest
 
 from console_case import fetch
-from endpoints_case import error_code
+from s3_errors import error_code
 from store_case import BALLASTD, StoreCase
 
 SITE = {"IndexDocument": {"Suffix": "index.html"}, "ErrorDocument": {"Key": "error.html"}}

@@ -12,6 +12,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster_case import CALL_SECONDS, full_only
+from s3_errors import error_code
 from store_case import http_status
 from faulty_proxy import FaultyProxy
 from import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, contents, entries, future_day,
@@ -106,7 +107,7 @@ class BallastdImportTest(ImportCase):
         report = self.run_import("--prune", "--refresh-tags", "--force-settings", status=1)
         self.assertEqual((report["pruned"], report["updated"], report["settings_copied"]), (1, 1, 1))
         self.assertEqual((self.read("contested"), self.read("own")), (b"written here", b"written here"))
-        self.assert_refused("NoSuchKey", self.new.get_object, Bucket="data", Key="removed")
+        self.assertEqual(error_code(self.new.get_object, Bucket="data", Key="removed"), "NoSuchKey")
 
         # A write that arrives after the listing is safe too.
         self.put("raced", b"source")

@@ -5,6 +5,7 @@ import json
 import os
 import unittest
 
+from s3_errors import error_code
 from store_case import http_status
 from import_case import SOURCE_KEY, SOURCE_SECRET, ImportCase
 
@@ -60,7 +61,7 @@ class CatchUpTest(ImportCase):
         self.run_import("alices", "--dry-run")
         self.bob.put_object(Bucket="alices", Key="early")
         self.assertEqual(self.notes(self.run_import("alices")), {})
-        self.assert_refused("AccessDenied", self.bob.put_object, Bucket="alices", Key="late")
+        self.assertEqual(error_code(self.bob.put_object, Bucket="alices", Key="late"), "AccessDenied")
 
     def check_public_bucket(self):
         self.old.create_bucket(Bucket="site", ACL="public-read")

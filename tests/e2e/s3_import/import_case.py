@@ -5,8 +5,6 @@ import datetime
 import json
 import subprocess
 
-from botocore.exceptions import ClientError
-
 from cluster_case import CALL_SECONDS
 from store_case import BALLASTD, StoreCase
 from local_cluster import free_ports
@@ -100,11 +98,6 @@ class ImportCase(StoreCase):
         changes = ("versions_copied", "delete_markers_copied", "settings_copied", "updated")
         self.assertEqual([report[name] for name in changes], [0, 0, 0, 0], report)
         return report
-
-    def assert_refused(self, code, call, **arguments):
-        with self.assertRaises(ClientError) as caught:
-            call(**arguments)
-        self.assertEqual(caught.exception.response["Error"]["Code"], code)
 
     @staticmethod
     def failures(report):

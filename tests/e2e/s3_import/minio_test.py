@@ -11,6 +11,7 @@ import boto3
 from botocore.config import Config
 from botocore.handlers import add_expect_header
 
+from s3_errors import error_code
 from store_case import http_status
 from local_cluster import free_ports
 from import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, entries, put_in_parts,
@@ -116,14 +117,15 @@ class MinioImportTest(ImportCase):
         # Under another name it is another source, and the settings are the destination's own.
         self.assertIn("policy allows", str(self.run_import("data", source=self.source_url.replace(
             "https://127.0.0.1:", "https://127.0.0.1:0"), status=1)["failures"]))
-        self.assert_refused("NoSuchKey", self.new.get_object, Bucket="data", Key="new")
+        self.assertEqual(error_code(self.new.get_object, Bucket="data", Key="new"), "NoSuchKey")
 
         self.run_import("--prune", "--refresh-tags")
         self.assertEqual([http_status(self.url, path) for path in ("/data/new", "/dropped")], [403, 403])
-        self.assert_refused("NoSuchLifecycleConfiguration", self.new.get_bucket_lifecycle_configuration, Bucket="data")
+        self.assertEqual(error_code(self.new.get_bucket_lifecycle_configuration, Bucket="data"),
+                         "NoSuchLifecycleConfiguration")
         self.s3("stays", "stays-secret").head_object(Bucket="data", Key="new")
         for user in users[:2]:
-            self.assert_refused("InvalidAccessKeyId", self.s3(user, f"{user}-secret").list_buckets)
+            self.assertEqual(error_code(self.s3(user, f"{user}-secret").list_buckets), "InvalidAccessKeyId")
         self.assertEqual(self.assert_nothing_left()["identities_copied"], 0)
 
     def test_copies_encrypted_objects_except_those_of_customer_keys(self):

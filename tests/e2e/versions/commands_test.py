@@ -8,7 +8,7 @@ import unittest
 
 from backdating import backdated
 from cluster_case import poll_until
-from endpoints_case import error_code
+from s3_errors import error_code
 from versions_case import CHUNKED, VersionsCase
 
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)

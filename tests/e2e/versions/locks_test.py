@@ -6,7 +6,7 @@ import json
 import unittest
 
 from cluster_case import poll_until
-from endpoints_case import error_code
+from s3_errors import error_code
 from versions_case import CHUNKED, VersionsCase
 
 

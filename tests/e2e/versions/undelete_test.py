@@ -8,7 +8,8 @@ import unittest
 
 from cluster_case import CALL_SECONDS, poll_until
 from disk_case import DiskCase
-from endpoints_case import ENDPOINTS, error_code
+from endpoints_case import ENDPOINTS
+from s3_errors import error_code
 from store_case import BALLASTD
 from undo_case import SECONDS, UndoCase, time_text
 from versions_case import CHUNKED

@@ -5,7 +5,8 @@ import json
 import unittest
 
 from cluster_groups import ClusterGroups
-from endpoints_case import EndpointsCase, error_code
+from endpoints_case import EndpointsCase
+from s3_errors import error_code
 from views_case import moment, view_at
 
 

@@ -5,8 +5,8 @@ import json
 
 import machines_case
 from cluster_case import full_only
-from endpoints_case import error_code
 from machines_case import FOUNDER, MachinesCase
+from s3_errors import error_code
 from s3_load import s3_client
 from views_case import CHUNKED, moment, view_at
 

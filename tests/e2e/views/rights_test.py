@@ -4,7 +4,7 @@
 import json
 import unittest
 
-from endpoints_case import error_code
+from s3_errors import error_code
 from views_case import NUMBERS, ViewsCase, refusal
 
 PRESENT = ["s3:GetObject", "s3:ListBucket"]
