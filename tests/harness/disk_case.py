@@ -80,9 +80,6 @@ class DiskCase(StoreCase):
         self.process.kill()
         self.process.wait()
 
-    def refusal(self, *arguments):
-        return self.call(BALLASTD, *arguments, status=1)
-
     def ask(self, *arguments):
         """The output of `ballast`, whatever its exit status."""
         self.assertIsNone(self.process.poll(), self.log.read_text()[-4000:])

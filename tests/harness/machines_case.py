@@ -119,6 +119,12 @@ class MachinesCase(unittest.TestCase):
         self.load.add(machine)
         return machine
 
+    def serve(self, *machines):
+        for machine in machines:
+            machine.wait_serving()
+        self.load.add(*machines)
+        self.load.advance(3)
+
     def kill(self, *machines):
         self.load.release(*machines)
         for machine in machines:

@@ -2,6 +2,7 @@
 """Starts ballastd in any of the ways a user can, on free loopback ports, and talks to it."""
 
 import http.client
+import json
 import os
 import re
 import shutil
@@ -52,6 +53,15 @@ class StoreCase(unittest.TestCase):
                               timeout=CALL_SECONDS, check=False, umask=0o022)
         self.assertEqual(done.returncode, status, done.stdout[-4000:])
         return done.stdout
+
+    def ballast(self, *arguments, status=0):
+        return self.call("ballast", "--quiet", *arguments, status=status)
+
+    def query(self, *arguments):
+        return json.loads(self.ballast(*arguments, "--json"))
+
+    def refusal(self, *arguments, **environment):
+        return self.call(BALLASTD, *arguments, status=1, **environment)
 
     def start(self, *command, **environment):
         """Returns the greeting. `self.exported` holds the variables of its line to paste."""

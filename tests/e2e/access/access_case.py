@@ -13,6 +13,7 @@ from botocore.config import Config
 from cluster_case import BINARIES, CALL_SECONDS, ClusterCase
 
 NUMBERS = itertools.count()
+ROLE = {"RoleArn": "arn:aws:iam:::role/ignored", "RoleSessionName": "ignored"}
 
 
 def statement(effect, action, resource, **more):
@@ -48,6 +49,10 @@ class AccessCase(ClusterCase):
                           retries={"total_max_attempts": 1}, proxies={}, read_timeout=CALL_SECONDS))
         cls.addClassCleanup(client.close)
         return client
+
+    def assume(self, key, **arguments):
+        issued = self.connect(key, "sts").assume_role(**ROLE, **arguments)["Credentials"]
+        return {"id": issued["AccessKeyId"], "secret": issued["SecretAccessKey"], "token": issued["SessionToken"]}
 
     def cli(self, *arguments, status=0, stdin=""):
         """The JSON that a subcommand prints, or its error text."""

@@ -10,14 +10,8 @@ from access_case import AccessCase, policy, statement
 from cluster_case import CALL_SECONDS
 from s3_errors import error_code
 
-ROLE = {"RoleArn": "arn:aws:iam:::role/ignored", "RoleSessionName": "ignored"}
-
 
 class CredentialsTest(AccessCase):
-
-    def assume(self, key, **arguments):
-        issued = self.connect(key, "sts").assume_role(**ROLE, **arguments)["Credentials"]
-        return {"id": issued["AccessKeyId"], "secret": issued["SecretAccessKey"], "token": issued["SessionToken"]}
 
     def test_a_session_policy_narrows_headers_urls_and_forms(self):
         bucket, other = self.new_bucket("in/k", "out/k"), self.new_bucket("in/k")

@@ -10,15 +10,10 @@ from raw_client import RawClient
 from s3_errors import error_code
 from system_records import fields_of
 
-ROLE = {"RoleArn": "arn:aws:iam:::role/ignored", "RoleSessionName": "ignored"}
 EVERYTHING = statement("Allow", "s3:*", "*")
 
 
 class EffectsTest(AccessCase):
-
-    def assume(self, key, **arguments):
-        issued = self.connect(key, "sts").assume_role(**ROLE, **arguments)["Credentials"]
-        return {"id": issued["AccessKeyId"], "secret": issued["SecretAccessKey"], "token": issued["SessionToken"]}
 
     def test_a_deny_that_can_never_match_is_refused_and_a_stored_one_is_reported(self):
         bucket = self.new_bucket("k")

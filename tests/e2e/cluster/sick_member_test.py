@@ -26,12 +26,6 @@ with socket.create_server(("", 7400)) as server:
 
 class SickMemberTest(MachinesCase):
 
-    def serve(self, *machines):
-        for machine in machines:
-            machine.wait_serving()
-        self.load.add(*machines)
-        self.load.advance(3)
-
     def test_1_a_join_names_the_ports_that_the_cluster_cannot_reach(self):
         a = self.found("a")
         self.join("b", a)

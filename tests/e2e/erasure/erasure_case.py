@@ -2,7 +2,6 @@
 """A ballastd with erasure-coded objects, and the places of their fragments."""
 
 import contextlib
-import json
 import os
 import random
 from pathlib import Path
@@ -58,12 +57,6 @@ class ErasureCase(DiskCase):
         greeting = self.run_on(*self.disks, *flags, "--access-key", KEY, "--secret-key", SECRET, "--buckets", BUCKET)
         self.ballast("settings", "--heartbeat-interval", "1s", "--grace", "0s")
         return greeting
-
-    def ballast(self, *arguments, status=0):
-        return self.call("ballast", "--quiet", *arguments, status=status)
-
-    def query(self, *arguments):
-        return json.loads(self.ballast(*arguments, "--json"))
 
     def wait_until(self, done, what):
         try:

@@ -32,12 +32,6 @@ def backups(machine):
 
 class ClusterTest(MachinesCase):
 
-    def serve(self, *machines):
-        for machine in machines:
-            machine.wait_serving()
-        self.load.add(*machines)
-        self.load.advance(3)
-
     def test_1_each_voter_takes_and_rotates_backups(self):
         a = self.found("a", *FLAGS)
         machines = [a, self.join("b", a, *FLAGS), self.join("c", a, *FLAGS)]

@@ -53,9 +53,6 @@ class MinioCase(SwitchCase):
         self.environment["PATH"] = f"{Path(find('mc')).parent}:{self.environment['PATH']}"
         self.environment["MC_HOST_m"] = self.url.replace("//", f"//{ROOT[0]}:{ROOT[1]}@")
 
-    def refusal(self, *arguments, **environment):
-        return self.call(BALLASTD, *arguments, status=1, **environment)
-
 
 @needs("minio")
 class SwitchTest(MinioCase):

@@ -18,7 +18,7 @@ from cluster_case import CALL_SECONDS, TOP, ClusterCase, full_only, scaled
 from local_cluster import free_ports
 from machines import network
 from package_buckets import encrypted_bucket
-from s3_load import ACCESS_KEY, SECRET_KEY
+from package_case import PackageCase
 
 INSTALLED = "BALLAST_NODE_CONSUMERS"  # passes the directory into the namespaces, which cannot reach a registry
 ORIGINS = ("tarball", "git")
@@ -98,29 +98,12 @@ class InstalledTest(unittest.TestCase):
         node("tarball", "faults.mjs")
 
 
-class SecuredClusterTest(machines_case.MachinesCase):
+class SecuredClusterTest(PackageCase):
     DISK_SIZE = "1G"
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        first = cls.machine("a")
-        first.start(env=machines_case.FOUNDER)
-        for name in "bc":
-            cls.machine(name).start("--join", first.invite())
-        for role in ("client", "administrator"):
-            first.output("ballast", "credentials", "--role", role, "--name", role, "--out", cls.scratch / role)
 
     def setUp(self):
         super().setUp()
         self.wait_for_voters(self.named("abc"))
-
-    def environment(self, machine):
-        """The client knows one machine, and must discover the others."""
-        urls = [machine.url] + [other.url for other in self.machines.values() if other is not machine]
-        return {"BALLAST_CLUSTER": machine.address, "BALLAST_CREDENTIALS": str(self.scratch / "client"),
-                "ADMINISTRATOR": str(self.scratch / "administrator"), "AWS_ENDPOINT_URL": ",".join(urls),
-                "AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY}
 
     def survive(self, origin, machine, fault):
         report = load_during(origin, fault, **self.environment(machine))

@@ -22,7 +22,7 @@ from hosts import INSIDE
 from local_cluster import free_ports
 from machines import network
 from package_buckets import encrypted_bucket
-from s3_load import ACCESS_KEY, SECRET_KEY
+from package_case import PackageCase
 
 PACKAGE = TOP / "client/python"
 PIP = ("-m", "pip", "--isolated", "--disable-pip-version-check", "--no-cache-dir")
@@ -102,19 +102,9 @@ class InstallationTest(unittest.TestCase):
         run_cases("wheel", "faults")
 
 
-class SecuredClusterTest(machines_case.MachinesCase):
+class SecuredClusterTest(PackageCase):
     STEPS = False
     DISK_SIZE = "2G"
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        first = cls.machine("a")
-        first.start(env=machines_case.FOUNDER)
-        for name in "bc":
-            cls.machine(name).start("--join", first.invite())
-        for role in ("client", "administrator"):
-            first.output("ballast", "credentials", "--role", role, "--out", cls.scratch / role)
 
     def setUp(self):
         for machine in self.machines.values():
@@ -123,11 +113,7 @@ class SecuredClusterTest(machines_case.MachinesCase):
         self.wait_for_voters(self.named("abc"))
 
     def run_at(self, machine, origin, name, **environment):
-        """The package is given only this machine's cluster address."""
-        urls = [machine.url, *(other.url for other in self.machines.values() if other is not machine)]
-        run_cases(origin, name, BALLAST_CLUSTER=machine.address, BALLAST_CREDENTIALS=str(self.scratch / "client"),
-                  ADMINISTRATOR=str(self.scratch / "administrator"), AWS_ENDPOINT_URL=",".join(urls),
-                  AWS_ACCESS_KEY_ID=ACCESS_KEY, AWS_SECRET_ACCESS_KEY=SECRET_KEY, **environment)
+        run_cases(origin, name, **self.environment(machine), **environment)
 
     def fail_during_transfers(self, machine, origin, number):
         try:

@@ -7,7 +7,7 @@ It looks only at states and bytes, never at the operation, so it does not repeat
 import re
 
 from bucket_fixture import OBJECTS, OLD_CONTENT, PARTS, differences
-from member_probes import md5_etag
+from request_case import md5_etag
 
 SETTING_ACTIONS = {
     "acl": "PutBucketAcl", "cors": "PutBucketCORS", "lifecycle": "PutLifecycleConfiguration",

@@ -12,9 +12,9 @@ from botocore.credentials import Credentials
 from botocore_model import ModelClient, installed_model, newer_model, sample
 from bucket_fixture import OBJECTS, PARTS, BucketFixture, ProtectedFixture, SmallS3Case, differences, policy_text
 from cluster_case import scaled
-from member_probes import md5_etag
 from member_table import OWNER_GRANT, PUBLIC_POLICY, policy, valid_request
 from raw_client import RawClient
+from request_case import md5_etag
 
 COPY = "PUT with x-amz-copy-source"
 METHODS = ["GET", "HEAD", "OPTIONS", "PUT", COPY, "POST", "DELETE", "PATCH"]

@@ -15,6 +15,7 @@ from botocore_model import FUTURE, sample
 from bucket_fixture import OBJECTS, PARTS, differences
 from cluster_case import poll_until
 from raw_client import RawClient
+from request_case import md5_etag
 
 ALGORITHMS = "CRC32 CRC32C CRC64NVME SHA1 SHA256 SHA512 MD5 XXHASH64 XXHASH3 XXHASH128".split()
 SAMPLE = object()  # Stands for any value of the member's type.
@@ -321,10 +322,6 @@ def _digest(algorithm, data):
 
 def checksum(algorithm, data):
     return base64.b64encode(_digest(algorithm, data)).decode()
-
-
-def md5_etag(data):
-    return f'"{hashlib.md5(data).hexdigest()}"'
 
 
 def _header(algorithm):

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A ballastd on directories or on small file systems, and what `ballast status` says about it."""
 
-import json
 import subprocess
 
 from cluster_case import ClusterError, poll_until
@@ -29,12 +28,6 @@ class StatusCase(StoreCase):
         self.start(BALLASTD, "--access-key", "tester", "--secret-key", "secret-of-tester", *arguments)
         self.ballast("settings", "--heartbeat-interval", "2s")
         return self.s3("tester", "secret-of-tester")
-
-    def ballast(self, *arguments, status=0):
-        return self.call("ballast", "--quiet", *arguments, status=status)
-
-    def query(self, *arguments):
-        return json.loads(self.ballast(*arguments, "--json"))
 
     def await_redundancy(self, **expected):
         """Waits for these values in the "redundancy" field, and returns all of it."""

@@ -11,13 +11,13 @@ import sys
 
 import machines_case
 from cluster_case import CALL_SECONDS, TOP
+from package_case import PackageCase
 from releases import PREVIOUS_COMMIT
-from s3_load import ACCESS_KEY, SECRET_KEY
 
 PYTHON_CASES = "tests/e2e/packages/python_package"
 
 
-class PackagesTest(machines_case.MachinesCase):
+class PackagesTest(PackageCase):
     STEPS = False
     DISK_SIZE = "2G"
 
@@ -30,21 +30,12 @@ class PackagesTest(machines_case.MachinesCase):
                                            "client/node", "client/python", PYTHON_CASES])
         subprocess.run(["tar", "-xC", cls.tree], input=archive, check=True)
         (cls.tree / "node_modules").symlink_to(TOP / "node_modules")
-        first = cls.machine("a")
-        first.start(env=machines_case.FOUNDER)
-        for name in "bc":
-            cls.machine(name).start("--join", first.invite())
-        for role in ("client", "administrator"):
-            first.output("ballast", "credentials", "--role", role, "--out", cls.scratch / role)
 
     def setUp(self):
         self.wait_for_voters(self.named("abc"))
 
     def call(self, *command, **environment):
-        environment.update(
-            BALLAST_CLUSTER=self.machines["b"].address, BALLAST_CREDENTIALS=str(self.scratch / "client"),
-            ADMINISTRATOR=str(self.scratch / "administrator"), AWS_ACCESS_KEY_ID=ACCESS_KEY,
-            AWS_SECRET_ACCESS_KEY=SECRET_KEY, AWS_ENDPOINT_URL=",".join(one.url for one in self.named("bac")))
+        environment.update(self.environment(self.machines["b"]))
         done = subprocess.run(command, cwd=self.tree, env=environment, text=True, stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=CALL_SECONDS, check=False)
         self.assertEqual(done.returncode, 0, done.stdout[-20000:])
