@@ -111,7 +111,7 @@ run_all_tests() {
   full_stage "fuzz" run_fuzz 15
   full_stage "tests, asan-ubsan" run_sanitized_unit_tests
   full_stage "tests, asan-programs" run_sanitized_programs
-  full_stage "containers" watched compose_test 3600 "$PYTHON" tests/e2e/compose_test.py
+  full_stage "containers" watched compose_test 3600 "$PYTHON" tests/e2e/containers/compose_test.py
   full_stage "rolling upgrade" run_rolling_upgrade
   full_stage "systemd" run_systemd_tests
   full_stage "release files" run_release_tests

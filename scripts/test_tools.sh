@@ -3,7 +3,7 @@
 # Installs what only the tests need.
 . scripts/image.sh
 
-# Whether tests/e2e/compose_test.py will start a container engine of its own.
+# Whether tests/e2e/containers/compose_test.py will start a container engine of its own.
 needs_container_engine() {
   [ -n "$BALLAST_FULL" ] && has_toolchain_of_image && [ "$(id -u)" = 0 ] && ! docker info >/dev/null 2>&1
 }
@@ -16,12 +16,12 @@ install_test_packages() {
   install_toolchain "${lists[@]}"
 }
 
-# What tests/e2e/s3_clients_test.py would otherwise skip.
+# What tests/e2e/tools/s3_clients_test.py would otherwise skip.
 install_node_clients() {
   local directory=build/deps/s3_clients
-  cmp -s tests/e2e/s3_clients.package.json "$directory/package.json" && return
+  cmp -s tests/e2e/tools/s3_clients.package.json "$directory/package.json" && return
   rm -rf "$directory" "$directory.new" && mkdir -p "$directory.new"
-  cp tests/e2e/s3_clients.package.json "$directory.new/package.json"
+  cp tests/e2e/tools/s3_clients.package.json "$directory.new/package.json"
   if (cd "$directory.new" && npm install --no-audit --no-fund --prefer-offline); then
     mv "$directory.new" "$directory" # last: says that all is there
   else

@@ -1,6 +1,6 @@
-# Tests on the real programs. NAME_test.py registers itself as NAME_e2e, and SUBJECT/NAME_test.py as SUBJECT_NAME_e2e.
-file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py */*_test.py)
-list(REMOVE_ITEM tests compose_test.py)  # needs a container engine; a stage of ./dev test --full
+# Tests on the real programs. SUBJECT/NAME_test.py registers itself as SUBJECT_NAME_e2e.
+file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*_test.py)
+list(REMOVE_ITEM tests containers/compose_test.py)  # needs a container engine; a stage of ./dev test --full
 foreach(path IN LISTS tests)
   string(REGEX REPLACE "_test\\.py$" _e2e name ${path})
   string(REPLACE / _ name ${name})

@@ -161,7 +161,7 @@ class ClientsTest(S3Case):
         self.environment["NODE_PATH"] = str(NODE_CLIENTS)
         for client in ("aws-sdk", "minio"):
             with self.subTest(client=client):
-                self.run_client("node", TOP / "tests/e2e/s3_clients.js", client, self.s3["endpoint_url"], "data")
+                self.run_client("node", TOP / "tests/e2e/tools/s3_clients.js", client, self.s3["endpoint_url"], "data")
 
     @unittest.skipUnless(REGISTRY, "docker-registry is not there")
     def test_docker_registry(self):

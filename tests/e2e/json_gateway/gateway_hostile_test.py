@@ -17,7 +17,7 @@ from pathlib import Path
 
 from cluster_case import SANITIZED, full_only
 
-TOP = Path(__file__).resolve().parents[2]
+TOP = Path(__file__).resolve().parents[3]
 GATEWAY = Path(os.environ.get("BALLAST_BIN", TOP / "build/release/bin")) / "gateway"
 MIB = 1 << 20
 PEAK_MAX = (2048 if SANITIZED else 256) * MIB

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import grpc
 
-TOP = Path(__file__).resolve().parents[2]
+TOP = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(TOP / "examples/python"))
 sys.dont_write_bytecode = True
 STUBS = tempfile.mkdtemp(prefix="ballast-stubs-")
