@@ -9,9 +9,8 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, NamedTuple
 
-from bundle_samples import bundle_samples, key_in_shard
+from content_samples import bundle_samples, key_in_shard, mixed
 from claims_store import LOST, Failure
-from mixed_content import mixed
 from raw_client import RawClient
 from s3_load import ACCESS_KEY, BUCKET, PART_BYTES, SECRET_KEY
 

@@ -10,7 +10,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from bundle_samples import bundle_samples, is_compressed_member
+from content_samples import bundle_samples, is_compressed_member
 from claims_ledger import BUCKET, KINDS, UNDO_KINDS, Ledger, RequestError, admin
 from claims_plan import claimed_loss
 from claims_store import BROKEN, LOST, SLOW, UNAVAILABLE, WAIT_SECONDS, Failure, describe_exit, exit_status, wait

@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from mixed_content import mixed
+from content_samples import mixed
 
 CALL_SECONDS = 60      # what a command may take before it gives up
 HANG_SECONDS = 240     # and before we give up on it

@@ -16,7 +16,7 @@ import threading
 import time
 from pathlib import Path
 
-from bundle_samples import bundle_samples, is_compressed_member
+from content_samples import bundle_samples, is_compressed_member
 from cluster_case import BINARIES
 from hosts import enter_namespaces, run
 from local_cluster import poll_until

@@ -10,7 +10,7 @@ import boto3
 from botocore.config import Config
 
 from cluster_case import poll_until, scaled
-from mixed_content import mixed
+from content_samples import mixed
 
 ACCESS_KEY, SECRET_KEY, BUCKET = "tester", "secret-of-the-tester", "files"
 SIZES = (0, 100, 4000, 5000, 30_000, 70_000, 200_000)

@@ -9,7 +9,7 @@ import threading
 from botocore.exceptions import BotoCoreError, ClientError
 from urllib3.exceptions import HTTPError
 
-from mixed_content import mixed
+from content_samples import mixed
 
 PART_BYTES = 5 << 20
 UNAVAILABLE = (BotoCoreError, ClientError, HTTPError)

@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
 #include "tests/sim/group_world.h"
 #include "tests/sim/seeds.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::standalone {
 namespace {

@@ -10,7 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "common/base/check.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::testing {
 

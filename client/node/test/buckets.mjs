@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Buckets, access keys and encryption, against a secured cluster that tests/harness/package_buckets.py has prepared.
+// Buckets, access keys and encryption, against a secured cluster that tests/e2e/packages/package_buckets.py has prepared.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

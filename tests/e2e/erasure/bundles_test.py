@@ -3,7 +3,7 @@
 
 import unittest
 
-from bundle_samples import key_in_shard
+from content_samples import key_in_shard
 from chunk_replicas import replicas
 from cluster_case import full_only, poll_until
 from disk_case import empty

@@ -15,7 +15,7 @@ import threading
 import time
 import unittest
 
-from bundle_samples import bundle_samples, is_compressed_member, key_in_shard
+from content_samples import bundle_samples, is_compressed_member, key_in_shard
 from chunk_replicas import replicas
 from cluster_case import CALL_SECONDS
 from disk_case import KEY, SECRET, empty, flip_bit

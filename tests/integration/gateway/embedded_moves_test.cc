@@ -5,8 +5,8 @@
 #include <set>
 #include <thread>
 
-#include "tests/harness/scaled.h"
 #include "tests/integration/gateway/embedded_fixture.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::gateway::testing {
 namespace {

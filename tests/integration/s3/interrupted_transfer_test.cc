@@ -18,8 +18,8 @@
 #include "common/types/rpc_method.h"
 #include "protos/admin_standby.pb.h"
 #include "replication/recovery/described_records.h"
-#include "tests/harness/scaled.h"
 #include "tests/integration/s3/store_harness.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::harness {
 namespace {

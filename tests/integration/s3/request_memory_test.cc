@@ -18,8 +18,8 @@
 #include "s3/admission/admission.h"
 #include "s3/operations.h"
 #include "s3/router.h"
-#include "tests/harness/scaled.h"
 #include "tests/integration/s3/store_harness.h"
+#include "tests/support/scaled.h"
 
 namespace {
 

@@ -15,8 +15,8 @@
 #include "common/rpc/peers/shardctl_client.h"
 #include "gmock/gmock.h"
 #include "services/shardctl/server.h"
-#include "tests/harness/scaled.h"
 #include "tests/support/mem_file_system.h"
+#include "tests/support/scaled.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::shardctl {

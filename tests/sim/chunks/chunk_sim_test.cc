@@ -15,10 +15,10 @@
 #include "common/base/log.h"
 #include "common/routing/shard_router.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
 #include "tests/sim/chunks/chunk_cluster.h"
 #include "tests/sim/chunks/chunk_faults.h"
 #include "tests/sim/seeds.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::testing {
 namespace {

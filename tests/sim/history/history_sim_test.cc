@@ -2,9 +2,9 @@
 #include <cstdint>
 
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
 #include "tests/sim/history/history_world.h"
 #include "tests/sim/seeds.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::testing {
 namespace {

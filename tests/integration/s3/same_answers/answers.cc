@@ -11,7 +11,7 @@
 #include "catalog/config/destinations.h"
 #include "catalog/config/webhooks.h"
 #include "s3/integrations/oidc/provider_store.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::harness {
 namespace {

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/unit/common/mirror/mirrored_store.h"
 
 namespace ballast::mirror {

@@ -4,7 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/common/mirror/mirrored_store.h"
 

@@ -5,8 +5,8 @@
 #include "common/mirror/copy_check.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
 #include "tests/support/hex_example.h"
+#include "tests/support/scaled.h"
 #include "tests/unit/common/mirror/mirrored_store.h"
 
 namespace ballast::mirror {

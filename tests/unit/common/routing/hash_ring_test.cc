@@ -17,7 +17,7 @@
 #include "common/routing/shard_router.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast {

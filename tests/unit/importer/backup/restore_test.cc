@@ -11,7 +11,7 @@
 #include "common/security/security_directory.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/server_identity.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/support/sim_scheduler.h"
 #include "tests/unit/importer/backup/sample_backup.h"
 

@@ -8,8 +8,8 @@
 #include "common/security/crypto.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
 #include "tests/support/mem_file_system.h"
+#include "tests/support/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/programs/ballastd/test_authority.h"
 

@@ -10,8 +10,8 @@
 #include "common/base/rng.h"
 #include "common/types/limits.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
 #include "tests/support/hex_example.h"
+#include "tests/support/scaled.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::chunkserver {

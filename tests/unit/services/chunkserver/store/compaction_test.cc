@@ -10,7 +10,7 @@
 #include "common/types/error.h"
 #include "services/chunkserver/control/compactor.h"
 #include "services/chunkserver/store/recovery.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/support/sim_scheduler.h"
 #include "tests/unit/services/chunkserver/store/packed_fixture.h"
 

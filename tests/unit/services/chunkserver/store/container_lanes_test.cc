@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "services/chunkserver/store/stored_index.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/unit/services/chunkserver/store/packed_fixture.h"
 
 namespace ballast::chunkserver {

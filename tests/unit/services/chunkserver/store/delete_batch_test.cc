@@ -6,7 +6,7 @@
 #include "common/base/log.h"
 #include "common/env/files/held_files.h"
 #include "services/chunkserver/store/stored_index.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/unit/services/chunkserver/store/packed_fixture.h"
 
 namespace ballast::chunkserver {

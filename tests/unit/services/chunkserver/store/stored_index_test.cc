@@ -11,8 +11,8 @@
 #include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/recovery.h"
 #include "services/chunkserver/store/server_identity.h"
-#include "tests/harness/scaled.h"
 #include "tests/support/hex_example.h"
+#include "tests/support/scaled.h"
 #include "tests/unit/services/chunkserver/store/packed_fixture.h"
 
 namespace ballast::chunkserver {

@@ -8,8 +8,8 @@
 #include "common/raft/rpc/member_growth.h"
 #include "common/store/rocks_store.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
 #include "tests/support/mem_file_system.h"
+#include "tests/support/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/services/master/metadata/machine_fixture.h"
 

@@ -2,7 +2,7 @@
 // Moves that meet deaths, other leaders, drains and each other, at every step, in virtual time.
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/unit/services/master/leader/healing_fixture.h"
 
 namespace ballast::master {

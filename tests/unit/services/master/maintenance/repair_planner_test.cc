@@ -3,7 +3,7 @@
 
 #include "common/base/byte_units.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/services/master/maintenance/planner_cluster.h"
 

@@ -6,7 +6,7 @@
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
 #include "services/master/metadata/shard/image_records.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/services/master/metadata/machine_fixture.h"
 #include "tests/unit/services/master/metadata/random_entries.h"

@@ -12,7 +12,7 @@
 #include "services/master/metadata/chunks/chunk_table.h"
 #include "services/master/metadata/chunks/heat.h"
 #include "services/master/metadata/chunks/packed_map.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::master {
 namespace {

@@ -11,8 +11,8 @@
 #include "services/master/metadata/chunks/chunk_table.h"
 #include "services/master/metadata/chunks/runs.h"
 #include "services/master/metadata/objects/object_table.h"
-#include "tests/harness/scaled.h"
 #include "tests/support/heap_bytes.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::master {
 namespace {

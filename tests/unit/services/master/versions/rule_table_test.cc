@@ -8,7 +8,7 @@
 
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/services/master/metadata/machine_fixture.h"
 

@@ -15,7 +15,7 @@
 #include "common/base/rng.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
+#include "tests/support/scaled.h"
 
 namespace ballast::shardctl {
 namespace {

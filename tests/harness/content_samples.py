@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Small objects that a store compresses and bundles. Keys at random rarely share a shard, as members must."""
+"""Content that a store compresses, and small objects that it bundles: random keys rarely share a shard."""
 
 import itertools
 import random
@@ -7,6 +7,12 @@ import random
 import xxhash
 
 SHARDS = 256
+FIVE_BITS = bytes(byte & 31 for byte in range(256))
+
+
+def mixed(data: bytes) -> bytes:
+    """Returns every third random input in a form of equal length that compresses to about 63 %."""
+    return data.translate(FIVE_BITS) if data and data[0] % 3 == 0 else data
 
 
 def key_in_shard(bucket, prefix, shard=0):
