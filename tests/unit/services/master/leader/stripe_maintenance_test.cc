@@ -258,7 +258,14 @@ class StripeAdoptionTest : public StripeMaintenanceTest {
   static constexpr uint64_t kFirst = 100;
 
   StripeAdoptionTest() {
-    StartServers(6);  // they support no conversions, so that adopted stripes stay
+    StartServers(6);
+    for (auto& disk : servers_) {  // they refuse conversions, so that adopted stripes stay
+      disk->intercept = [](const v1::Command& command, v1::CommandResult& result) {
+        if (!command.replicate().derivation().is_new()) return false;
+        result.set_code(static_cast<uint32_t>(absl::StatusCode::kUnavailable));
+        return true;
+      };
+    }
     chunk_ = StoreReplicated();
     sim_.RunFor(absl::Seconds(6));
     for (const uint32_t index : {1, 2, 3}) server(index).Lose(chunk_);

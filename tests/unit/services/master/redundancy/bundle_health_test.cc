@@ -232,8 +232,7 @@ TEST_F(BundleHealthTest, WrongParityIsNoRedundancy) {
 
 TEST_F(BundleHealthTest, WrongParityRevokesTrimsBeforeTheBundleIsDrained) {
   pieces_ = StoreBundle();
-  settings_.clear_protections();  // so that no drain begins
-  SetRegistry();
+  PreventNewBundles();
   leader().scrub.OnDerived(pieces_[4], MakeError(v1::REASON_CHECKSUM_MISMATCH, "wrong"));
   Pass(10);
   EXPECT_THAT(Readable(pieces_[0]), ::testing::UnorderedElementsAre(1, 2, 3));
