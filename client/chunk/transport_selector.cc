@@ -11,8 +11,8 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/bulk/bulk_limits.h"
+#include "common/types/chunks/view_handle.h"
 #include "common/types/error.h"
-#include "common/types/objects/buckets.h"
 
 namespace ballast::client {
 namespace {

@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/chunks/stripe.h"
+#include "common/types/chunks/view_handle.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "common/types/objects/buckets.h"
 
 namespace ballast::client {
 

@@ -8,7 +8,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
-#include "common/types/ids.h"
 
 namespace ballast {
 
@@ -38,15 +37,5 @@ inline constexpr char kUnbucketed[] = ".unbucketed";
 inline std::string KeyPrefixOf(absl::string_view bucket) {
   return bucket == kUnbucketed ? "" : absl::StrCat(bucket, "/");
 }
-
-// A view is a second handle of a chunk, under which nothing is stored. Any chunk server serves the chunk's
-// content under it, and decodes and decompresses as needed.
-
-// The sequences of stored chunks are below this.
-inline constexpr uint64_t kViewBit = uint64_t{1} << (ChunkHandle::kSequenceBits - 1);
-
-constexpr ChunkHandle ViewOf(ChunkHandle chunk) { return ChunkHandle(chunk.value() | kViewBit); }
-constexpr ChunkHandle StoredOf(ChunkHandle view) { return ChunkHandle(view.value() & ~kViewBit); }
-constexpr bool IsView(ChunkHandle handle) { return (handle.value() & kViewBit) != 0; }
 
 }  // namespace ballast

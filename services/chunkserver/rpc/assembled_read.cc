@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/types/chunks/stripe.h"
+#include "common/types/chunks/view_handle.h"
 #include "common/types/error.h"
-#include "common/types/objects/buckets.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"
 
 namespace ballast::chunkserver {

@@ -9,8 +9,8 @@
 #include "common/base/crc.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/types/chunks/view_handle.h"
 #include "common/types/error.h"
-#include "common/types/objects/buckets.h"
 #include "services/master/leader/objects/chunk_locations.h"
 
 namespace ballast::master {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "common/types/chunks/view_handle.h"
 #include "common/types/error.h"
-#include "common/types/objects/buckets.h"
 #include "services/master/leader/erasure/stripe_scrub.h"
 #include "services/master/metadata/chunks/bundle_table.h"
 

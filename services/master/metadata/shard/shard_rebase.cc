@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/crc.h"
 #include "common/base/status_macros.h"
+#include "common/types/chunks/view_handle.h"
 #include "common/types/cluster/downtime.h"
 #include "common/types/objects/buckets.h"
 #include "services/master/metadata/shard/image_records.h"

@@ -8,8 +8,8 @@
 
 #include "absl/strings/strip.h"
 #include "common/base/check.h"
+#include "common/types/chunks/view_handle.h"
 #include "common/types/limits.h"
-#include "common/types/objects/buckets.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/objects/draft_replicas.h"
 #include "services/master/metadata/shard/shard.h"

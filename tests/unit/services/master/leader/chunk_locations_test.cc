@@ -2,7 +2,7 @@
 #include "services/master/leader/objects/chunk_locations.h"
 
 #include "common/types/chunks/stripe.h"
-#include "common/types/objects/buckets.h"
+#include "common/types/chunks/view_handle.h"
 #include "gtest/gtest.h"
 #include "services/master/metadata/chunks/bundle_table.h"
 #include "tests/unit/services/master/leader/fake_placement_view.h"
