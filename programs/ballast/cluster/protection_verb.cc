@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "admin/message_json.h"
 #include "admin/request_checks.h"
+#include "client/health/findings.h"
 #include "client/health/protection.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
@@ -137,10 +138,6 @@ namespace {
 
 constexpr size_t kLargestBucketsShown = 5;
 
-std::string SpaceCount(uint64_t count, absl::string_view noun) {
-  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
-}
-
 void AddDiskUseRows(const api::DiskUse& use, const v1::Capacity& capacity, Table& table) {
   table.Row({"being freed", FormatBytes(use.freeing_bytes())});
   table.Row({"redundancy", FormatBytes(use.redundancy_bytes())});
@@ -165,24 +162,25 @@ void AddDiskUseRows(const api::DiskUse& use, const v1::Capacity& capacity, Table
   table.Row(free);
   std::vector<std::string> total = {"total", FormatBytes(use.total_bytes())};
   if (use.missing_disks() > 0) {
-    total.push_back("without " + SpaceCount(use.missing_disks(), "missing disk"));
+    total.push_back("without " + Quantity(use.missing_disks(), "missing disk", "missing disks"));
   }
   table.Row(total);
 }
 
 std::string SpaceTableText(const api::Space& space, const v1::Capacity& capacity) {
-  std::string objects = SpaceCount(space.objects(), "object");
-  if (space.has_buckets()) absl::StrAppend(&objects, ", ", SpaceCount(space.buckets(), "bucket"));
+  std::string objects = Quantity(space.objects(), "object", "objects");
+  if (space.has_buckets())
+    absl::StrAppend(&objects, ", ", Quantity(space.buckets(), "bucket", "buckets"));
   Table table({Table::Align::kLeft, Table::Align::kRight, Table::Align::kLeft});
   table.Row({"current data",
              (space.unsized_objects() > 0 ? "at least " : "") + FormatBytes(space.object_bytes()),
              objects});
   table.Row({"old versions", FormatBytes(space.noncurrent_bytes()),
-             SpaceCount(space.noncurrent_versions(), "version")});
+             Quantity(space.noncurrent_versions(), "version", "versions")});
   table.Row({"kept for undo", FormatBytes(space.undo_bytes()),
-             SpaceCount(space.undo_objects(), "object")});
-  table.Row(
-      {"open uploads", FormatBytes(space.upload_bytes()), SpaceCount(space.uploads(), "upload")});
+             Quantity(space.undo_objects(), "object", "objects")});
+  table.Row({"open uploads", FormatBytes(space.upload_bytes()),
+             Quantity(space.uploads(), "upload", "uploads")});
   if (!space.has_disks())
     return table.ToString() + "\nsome disks have not reported their use yet\n";
   AddDiskUseRows(space.disks(), capacity, table);

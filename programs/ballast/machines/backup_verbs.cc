@@ -15,9 +15,11 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "admin/message_json.h"
 #include "catalog/keys/vault/vault_wrapping.h"
 #include "catalog/records/envelope.h"
 #include "client/backup/save.h"
+#include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -31,6 +33,7 @@
 #include "importer/backup/install.h"
 #include "importer/backup/restore.h"
 #include "programs/ballast/command.h"
+#include "programs/ballast/output/text_output.h"
 #include "protos/admin_s3.pb.h"
 
 namespace ballast::backup {
@@ -38,13 +41,9 @@ namespace {
 
 // What the subcommands print. Pure. JSON is one line without its newline.
 
-using Json = nlohmann::ordered_json;
+using admin::Json;
 
 constexpr size_t kKeysShownMax = 20;
-
-std::string Counted(uint64_t count, absl::string_view noun) {
-  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
-}
 
 Json HeaderJson(const format::Header& header) {
   Json json;
@@ -67,17 +66,13 @@ std::string SealingKeyText(const format::Header& header) {
 
 std::string LostText(const format::Header& header) {
   if (header.lost_object_count() == 0) return "";
-  std::string text =
-      absl::StrCat("it lacks the content of ", Counted(header.lost_object_count(), "object"),
-                   ", lost with a damaged block of the metadata database:\n");
+  std::string text = absl::StrCat("it lacks the content of ",
+                                  client::Quantity(header.lost_object_count(), "object", "objects"),
+                                  ", lost with a damaged block of the metadata database:\n");
   for (const std::string& name : header.lost_objects()) {
     absl::StrAppend(&text, "  ", PrintableKey(name), "\n");
   }
   return text;
-}
-
-std::string Dump(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 absl::string_view MissingAdvice(const RestoreReport& report, const RestoreOptions& options) {
@@ -112,18 +107,19 @@ std::string FirstKeysText(const std::set<std::string>& keys) {
 
 std::string MissingText(const std::set<std::string>& keys, absl::string_view advice) {
   if (keys.empty()) return "";
-  return absl::StrCat("the data of ", Counted(keys.size(), "object"),
+  return absl::StrCat("the data of ", client::Quantity(keys.size(), "object", "objects"),
                       " is not on these disks (deleted, replaced or converted after "
                       "the backup, or on another disk):\n",
                       FirstKeysText(keys), advice, "\n");
 }
 
 std::string RevivedAccessText(const RestoreReport& report) {
-  return absl::StrCat(
-      "all temporary sessions and console logins have ended\nthe backup has ",
-      Counted(report.access_keys.size(), "access key"), report.access_keys.empty() ? "\n" : ":\n",
-      FirstKeysText(report.access_keys), kRevivedAccessWarning,
-      "\nthe store sends no replicas and no events until you run '", kConfirmCopyCommand, "'\n");
+  return absl::StrCat("all temporary sessions and console logins have ended\nthe backup has ",
+                      client::Quantity(report.access_keys.size(), "access key", "access keys"),
+                      report.access_keys.empty() ? "\n" : ":\n", FirstKeysText(report.access_keys),
+                      kRevivedAccessWarning,
+                      "\nthe store sends no replicas and no events until you run '",
+                      kConfirmCopyCommand, "'\n");
 }
 
 std::string MissingObjectsAndRecordsText(const RestoreReport& report,
@@ -169,10 +165,11 @@ std::string CredentialsText(const RestoreReport& report) {
 std::string RevocationsText(const RestoreReport& report) {
   if (report.new_authority) return "";
   if (report.unrecorded_revocations > 0) {
-    return absl::StrCat("the restored store has no room to record ",
-                        Counted(report.unrecorded_revocations, "revocation"),
-                        " that these disks know of; run 'ballast secure --rotate' to lock those "
-                        "credentials out on all machines\n");
+    return absl::StrCat(
+        "the restored store has no room to record ",
+        client::Quantity(report.unrecorded_revocations, "revocation", "revocations"),
+        " that these disks know of; run 'ballast secure --rotate' to lock those "
+        "credentials out on all machines\n");
   }
   if (!report.secured || report.knows_revocations) return "";
   return "these disks know of no revocations; revoke again the credentials that were revoked "
@@ -189,17 +186,14 @@ std::string SavedJson(const SavedBackup& saved, const std::string& path) {
   Json json = HeaderJson(saved.header);
   json["file"] = path;
   json["size_bytes"] = saved.size_bytes;
-  return Dump(json);
+  return admin::JsonText(json);
 }
 
 std::string RestoreText(const RestoreReport& report, const RestoreOptions& options) {
-  const absl::Time created =
-      absl::FromUnixMillis(static_cast<int64_t>(report.header.created_unix_ms()));
-  std::string text =
-      absl::StrCat(options.dry_run ? "verified" : "restored", " the backup of store ",
-                   report.header.cluster_id(),
-                   absl::FormatTime(" from %Y-%m-%d %H:%M:%S UTC: ", created, absl::UTCTimeZone()),
-                   Counted(report.objects, "object"), "\n", SealingKeyText(report.header));
+  std::string text = absl::StrCat(
+      options.dry_run ? "verified" : "restored", " the backup of store ",
+      report.header.cluster_id(), " from ", client::TimeText(report.header.created_unix_ms()), ": ",
+      client::Quantity(report.objects, "object", "objects"), "\n", SealingKeyText(report.header));
   if (!options.dry_run) {
     for (const format::Group& group : report.groups) {
       absl::StrAppend(&text, "  ",
@@ -227,9 +221,9 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
                     "; if its address is not ", report.groups.front().address(),
                     ", start it with --cluster-address\n");
   }
-  if (!options.dry_run) text += RevivedAccessText(report);
-  if (!options.dry_run) text += CredentialsText(report) + RevocationsText(report);
-  if (options.dry_run && report.new_authority) {
+  if (!options.dry_run) {
+    text += RevivedAccessText(report) + CredentialsText(report) + RevocationsText(report);
+  } else if (report.new_authority) {
     text += "a restore replaces the certificate authority, so clients will need new credentials\n";
   }
   for (const std::string& server : report.absent_places) {
@@ -240,7 +234,7 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
   }
   if (report.newer_chunks > 0) {
     absl::StrAppend(
-        &text, Counted(report.newer_chunks, "chunk"),
+        &text, client::Quantity(report.newer_chunks, "chunk", "chunks"),
         " written after the backup will be quarantined; after the start, the store adopts the "
         "parity and fragments it needs, and the rest stays until 'ballast fsck --purge all'\n");
   }
@@ -259,7 +253,7 @@ std::string RestoreJson(const RestoreReport& report) {
   json["missing_objects"] = report.missing_objects;
   json["new_authority"] = report.new_authority;
   json["access_keys"] = report.access_keys;
-  return Dump(json);
+  return admin::JsonText(json);
 }
 
 // The metadata holds secret keys.

@@ -345,10 +345,6 @@ absl::Time ExpiryOf(const api::Credential& principal) {
   return absl::FromUnixMillis(static_cast<int64_t>(principal.expires_unix_ms()));
 }
 
-std::string ExpiryText(const api::Credential& principal) {
-  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", ExpiryOf(principal), absl::UTCTimeZone());
-}
-
 bool IsSecured(Command& command) {
   const auto trust = command.Call<api::ListCredentialsResponse>(api::ListCredentialsRequest());
   return trust.ok() && trust->mode() == v1::SECURITY_MODE_ENFORCED;
@@ -389,7 +385,8 @@ absl::Status RunCredentialsList(Command& command) {
   for (const api::Credential& principal : cluster.credentials()) {
     const char* state = ExpiryOf(principal) <= RealClock().WallNow() ? "expired" : "valid";
     if (principal.revoked()) state = "revoked";
-    table.Row({principal.id(), principal.role(), state, ExpiryText(principal), principal.name()});
+    table.Row({principal.id(), principal.role(), state, TimeText(principal.expires_unix_ms()),
+               principal.name()});
   }
   return PrintEither(command, cluster, table.ToString());
 }
@@ -409,7 +406,7 @@ absl::Status RunCredentials(Command& command, const CredentialsFlags& flags) {
   return PrintEither(command, principal,
                      absl::StrCat("directory  ", flags.issue.out, " (ca.pem, cert.pem, key.pem)\n",
                                   "id         ", principal.id(), "\nrole       ", principal.role(),
-                                  "\nexpires    ", ExpiryText(principal), "\n"));
+                                  "\nexpires    ", TimeText(principal.expires_unix_ms()), "\n"));
 }
 
 absl::Status CheckCredentialsFlags(CredentialsFlags& flags, const std::set<std::string>& given) {

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "catalog/protocol/version_ids.h"
+#include "client/health/findings.h"
 #include "client/object/object_lister.h"
 #include "client/object/replica_counts.h"
 #include "client/object/versions.h"
@@ -139,10 +140,8 @@ absl::Status RunReplicas(Command& command) {
     return PrintEither(command, ReplicasJson(options.key, options.replicas), "");
   const PrefixReplicas done{response.objects(), response.inline_objects()};
   std::string text = absl::StrCat(
-      done.objects, done.objects == 1 ? " object" : " objects", " set to ",
-      options.replicas == 0
-          ? "the store's setting"
-          : absl::StrCat(options.replicas, options.replicas == 1 ? " copy" : " copies"));
+      Quantity(done.objects, "object", "objects"), " set to ",
+      options.replicas == 0 ? "the store's setting" : Quantity(options.replicas, "copy", "copies"));
   if (done.inline_objects > 0) {
     absl::StrAppend(&text, "; ", done.inline_objects,
                     " skipped (inline, stored with the metadata)");

@@ -6,9 +6,11 @@
 #include <set>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "programs/ballast/output/text_output.h"
@@ -28,10 +30,6 @@ std::string RangesText(const std::set<uint32_t>& numbers) {
     first = std::next(last);
   }
   return absl::StrJoin(ranges, ", ");
-}
-
-std::string ShardCount(int64_t count) {
-  return absl::StrCat(count, count == 1 ? " shard" : " shards");
 }
 
 std::string PhaseText(v1::MigrationInfo::Phase phase) {
@@ -68,22 +66,19 @@ std::string GroupsText(const v1::QueryResponse& cluster) {
   for (const v1::GroupInfo& group : configuration.groups()) {
     const uint32_t id = group.group_id();
     const auto& moving = cluster.moving();
-    const auto& leaving = cluster.leaving_groups();
-    const auto coming = std::count_if(moving.begin(), moving.end(),
-                                      [&](const auto& shard) { return shard.to_group() == id; });
-    const auto going = std::count_if(moving.begin(), moving.end(),
-                                     [&](const auto& shard) { return shard.from_group() == id; });
+    const auto coming =
+        absl::c_count_if(moving, [&](const auto& shard) { return shard.to_group() == id; });
+    const auto going =
+        absl::c_count_if(moving, [&](const auto& shard) { return shard.from_group() == id; });
     std::vector<std::string> state = {
-        std::find(leaving.begin(), leaving.end(), id) == leaving.end() ? "member" : "leaving"};
+        absl::c_linear_search(cluster.leaving_groups(), id) ? "leaving" : "member"};
     if (coming > 0) {
-      state.push_back(absl::StrCat(ShardCount(coming), " on the way to it"));
+      state.push_back(absl::StrCat(Quantity(coming, "shard", "shards"), " on the way to it"));
     }
     if (going > 0) {
-      state.push_back(absl::StrCat(ShardCount(going), " on the way from it"));
+      state.push_back(absl::StrCat(Quantity(going, "shard", "shards"), " on the way from it"));
     }
-    table.Row({absl::StrCat(id),
-               absl::StrCat(std::count(configuration.shard_owner().begin(),
-                                       configuration.shard_owner().end(), id)),
+    table.Row({absl::StrCat(id), absl::StrCat(absl::c_count(configuration.shard_owner(), id)),
                absl::StrCat(std::max(group.weight(), uint32_t{1})),
                absl::StrJoin(group.masters(), ", ",
                              [](std::string* out, const v1::MasterAddress& master) {
@@ -176,8 +171,8 @@ std::string MasterGroupsText(const v1::admin::MasterGroups& groups) {
 }
 
 std::string ArrivalText(const ArrivalProgress& progress) {
-  std::string text = absl::StrCat(
-      progress.arrived, " of ", ShardCount(static_cast<int64_t>(progress.shards)), " have arrived");
+  std::string text = absl::StrCat(progress.arrived, " of ",
+                                  Quantity(progress.shards, "shard", "shards"), " have arrived");
   // One is enough for a line: the one that is furthest, or the first that waits.
   const auto furthest =
       std::max_element(progress.under_way.begin(), progress.under_way.end(),

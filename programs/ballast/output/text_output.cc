@@ -30,11 +30,6 @@ namespace {
 constexpr auto kLeft = Table::Align::kLeft;
 constexpr auto kRight = Table::Align::kRight;
 
-std::string TimeText(uint64_t unix_ms) {
-  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC",
-                          absl::FromUnixMillis(static_cast<int64_t>(unix_ms)), absl::UTCTimeZone());
-}
-
 std::string MillisecondsText(uint64_t ms) {
   return absl::FormatDuration(absl::Milliseconds(static_cast<int64_t>(ms)));
 }
@@ -360,6 +355,11 @@ std::string SettingsText(const v1::Settings& settings) {
              settings.master_groups() == 0 ? "auto" : absl::StrCat(settings.master_groups())});
   table.Row({"compression", settings.compression() == v1::COMPRESSION_ON ? "on" : "off"});
   return table.ToString();
+}
+
+std::string TimeText(uint64_t unix_ms) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC",
+                          absl::FromUnixMillis(static_cast<int64_t>(unix_ms)), absl::UTCTimeZone());
 }
 
 std::string WaitText(int64_t ms) { return absl::FormatDuration(absl::Seconds((ms + 999) / 1000)); }

@@ -45,6 +45,8 @@ std::string SettingsText(const v1::Settings& settings);
 // "1.2 GiB in 3.1 s (390 MiB/s)".
 std::string RateText(uint64_t bytes, absl::Duration took);
 
+// "2026-12-24 18:00:00 UTC".
+std::string TimeText(uint64_t unix_ms);
 // "1m30s", and "ETA 1m30s" or that it is not known.
 std::string WaitText(int64_t ms);
 std::string EtaText(int64_t eta_ms);

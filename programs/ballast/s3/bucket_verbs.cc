@@ -285,10 +285,8 @@ std::string ClockEffectsText(const api::ClockState& state) {
 }
 
 std::string ClockStateText(const api::ClockState& state, bool confirmed) {
-  const absl::Time time = absl::FromUnixMillis(static_cast<int64_t>(state.unix_ms()));
   std::string text = absl::StrCat(
-      "the store's clock shows ",
-      absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", time, absl::UTCTimeZone()),
+      "the store's clock shows ", client::TimeText(state.unix_ms()),
       state.synchronized() ? " and is synchronized\n" : " and is not known to be synchronized\n");
   const std::string effects = ClockEffectsText(state);
   if (confirmed) {
@@ -313,11 +311,10 @@ std::string ClockStateText(const api::ClockState& state, bool confirmed) {
 absl::Status RunClock(client::Command& command, bool confirm) {
   api::ConfirmClockRequest request;
   request.set_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
-  const absl::StatusOr<api::ClockState> state =
-      confirm ? command.Call<api::ClockState>(request)
-              : command.Call<api::ClockState>(api::GetClockRequest());
-  RETURN_IF_ERROR(state.status());
-  return client::PrintEither(command, *state, ClockStateText(*state, confirm));
+  ASSIGN_OR_RETURN(const auto state, confirm
+                                         ? command.Call<api::ClockState>(request)
+                                         : command.Call<api::ClockState>(api::GetClockRequest()));
+  return client::PrintEither(command, state, ClockStateText(state, confirm));
 }
 
 }  // namespace

@@ -37,8 +37,8 @@ namespace ballast::s3 {
 namespace {
 
 // Reports that `subcommand` failed for one of its keys, and makes the command fail at its end.
-inline absl::Status PrintKeyFailure(client::Command& command, const std::string& subcommand,
-                                    const std::string& key, const api::Error& error) {
+absl::Status PrintKeyFailure(client::Command& command, const std::string& subcommand,
+                             const std::string& key, const api::Error& error) {
   command.failed = true;
   if (command.options.json)
     return client::Print(admin::JsonText({{"key", key}, {"error", error.text()}}) + "\n");
@@ -420,13 +420,8 @@ struct SnapshotFlags {
   absl::Time time;  // of `at`
 };
 
-std::string MomentTime(uint64_t unix_ms) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ",
-                          absl::FromUnixMillis(static_cast<int64_t>(unix_ms)), absl::UTCTimeZone());
-}
-
 std::string MomentText(const api::View& view) {
-  return view.has_snapshot() ? "snapshot " + view.snapshot() : MomentTime(view.at_unix_ms());
+  return view.has_snapshot() ? "snapshot " + view.snapshot() : XmlDate(view.at_unix_ms());
 }
 
 absl::Status RunSnapshotCreate(client::Command& command, const SnapshotFlags& flags) {
@@ -448,7 +443,7 @@ absl::Status RunSnapshotList(client::Command& command, const SnapshotFlags& flag
   client::Table table({kLeft, kLeft, kLeft, kRight, kRight, kLeft});
   table.Row({"bucket", "snapshot", "created", "held versions", "held size", "view"});
   for (const api::Snapshot& snapshot : response.snapshots()) {
-    table.Row({snapshot.bucket(), snapshot.name(), MomentTime(snapshot.created_unix_ms()),
+    table.Row({snapshot.bucket(), snapshot.name(), XmlDate(snapshot.created_unix_ms()),
                absl::StrCat(snapshot.held_versions()), FormatBytes(snapshot.held_bytes()),
                snapshot.view()});
   }
@@ -513,11 +508,8 @@ absl::Status CheckViewMoment(SnapshotFlags& flags) {
   if (flags.at.empty() == flags.snapshot.empty())
     return client::Misuse("give either --at or --snapshot");
   if (flags.at.empty()) return CheckSnapshotName(flags.snapshot);
-  const absl::StatusOr<absl::Time> time =
-      ParseRewindTime(flags.at, RealClock().WallNow(), absl::LocalTimeZone());
-  if (!time.ok())
-    return client::Misuse(absl::StrCat("--at", absl::StripPrefix(time.status().message(), "--to")));
-  flags.time = *time;
+  ASSIGN_OR_RETURN(flags.time,
+                   ParseRewindTime(flags.at, RealClock().WallNow(), absl::LocalTimeZone(), "--at"));
   return absl::OkStatus();
 }
 

@@ -31,6 +31,7 @@
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/progress_bar.h"
 #include "programs/ballast/s3/copies/temporary_key.h"
+#include "programs/ballast/s3/flag_file.h"
 #include "programs/ballast/s3/verbs.h"
 #include "protos/admin_cluster.pb.h"
 #include "replication/delivery/imported_buckets.h"
@@ -71,10 +72,7 @@ absl::Status ResolveSecret(StoreOptions& store, const std::string& file) {
       return client::Misuse(
           absl::StrCat("give ", flag, "-secret or ", flag, "-secret-file, not both"));
     }
-    const absl::StatusOr<std::string> text = cli::ReadTextFile(file);
-    if (!text.ok())
-      return client::Misuse(absl::StrCat(flag, "-secret-file: ", text.status().message()));
-    store.secret = std::string(absl::StripAsciiWhitespace(*text));
+    ASSIGN_OR_RETURN(store.secret, ReadFlagFile(flag + "-secret-file", file));
   }
   if (store.key_id.empty() == store.secret.empty() && !(store.is_source && store.key_id.empty())) {
     return absl::OkStatus();

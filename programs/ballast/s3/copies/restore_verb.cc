@@ -26,6 +26,7 @@
 #include "programs/ballast/connection/admin_clients.h"
 #include "programs/ballast/output/progress_bar.h"
 #include "programs/ballast/s3/copies/temporary_key.h"
+#include "programs/ballast/s3/flag_file.h"
 #include "programs/ballast/s3/verbs.h"
 #include "replication/remote_link.h"
 
@@ -48,9 +49,7 @@ struct RestoreArguments {
 
 absl::Status ReadFlagFile(const char* flag, const std::string& path, std::string& content) {
   if (path.empty()) return absl::OkStatus();
-  const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
-  if (!text.ok()) return client::Misuse(absl::StrCat(flag, ": ", text.status().message()));
-  content = std::string(absl::StripAsciiWhitespace(*text));
+  ASSIGN_OR_RETURN(content, s3::ReadFlagFile(flag, path));
   return absl::OkStatus();
 }
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "admin/message_json.h"
+#include "catalog/objects/object_facts.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
@@ -49,9 +50,7 @@ std::string SwitchProgressText(const api::SwitchProgress& progress, bool lists_c
                     "--id ID --overwrite\n");
   }
   if (progress.has_complete_unix_ms()) {
-    const absl::Time time = absl::FromUnixMillis(static_cast<int64_t>(progress.complete_unix_ms()));
-    absl::StrAppend(&text, "complete up to ",
-                    absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone()), "\n");
+    absl::StrAppend(&text, "complete up to ", XmlDate(progress.complete_unix_ms()), "\n");
   }
   if (progress.refused_ms() != 0)
     absl::StrAppend(&text, "writes were refused for ", progress.refused_ms(), " ms\n");
