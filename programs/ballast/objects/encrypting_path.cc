@@ -272,7 +272,7 @@ constexpr int kRewriteAttemptsMax = 10;
 class EncryptingPath final : public ObjectPath {
  public:
   explicit EncryptingPath(Command& command)
-      : ObjectPath(*command.client), buckets_(client_, &command.cancel), service_(command) {}
+      : client_(*command.client), buckets_(client_, &command.cancel), service_(command) {}
 
   absl::StatusOr<PutResult> Put(const std::string& key, Source& source,
                                 const PutOptions& put) override {
@@ -361,6 +361,7 @@ class EncryptingPath final : public ObjectPath {
     return !bucket.encryption.empty();
   }
 
+  Client& client_;
   s3::Buckets buckets_;
   ObjectServiceClient service_;
 };

@@ -800,7 +800,7 @@ absl::Status RmAtEndpoint(Command& command, EndpointClient& client) {
 }  // namespace
 
 absl::Status RunAtEndpoint(Command& command, CliOptions& options, const VerbCode& direct) {
-  RETURN_IF_ERROR(RemoveS3Schemes(options));
+  RemoveS3Schemes(options);
   if (options.verb == "replicas") return direct(command);
   RETURN_IF_ERROR(CheckEndpointFlags(options));
   EndpointClient client(command);

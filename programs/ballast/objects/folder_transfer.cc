@@ -122,15 +122,6 @@ GetOptions GetOptionsOf(Command& command) {
   get.as_of = command.as_of;
   get.offset_bytes = command.options.offset_bytes;
   get.length_bytes = command.options.length_bytes;
-  get.choose_range = [range = ByteRange{get.offset_bytes, get.length_bytes}](
-                         const v1::ObjectInfo& object) -> absl::StatusOr<ByteRange> {
-    for (const v1::UserMetadata& entry : object.metadata()) {
-      if (entry.name() == kEncryptionEntry) {
-        return absl::FailedPreconditionError("the object is encrypted; read it through S3");
-      }
-    }
-    return range;
-  };
   get.replica_choice = command.options.spread ? ReplicaChoice::kRandom : ReplicaChoice::kPreferred;
   get.cancel = &command.cancel;
   return get;

@@ -8,28 +8,19 @@
 
 namespace ballast::client {
 
-// How the subcommands transfer the content of objects. This base uses only the direct protocol. Thread-safe.
+// How the subcommands transfer the content of objects. Thread-safe.
 class ObjectPath {
  public:
-  explicit ObjectPath(Client& client) : client_(client) {}
   virtual ~ObjectPath() = default;
 
   virtual absl::StatusOr<PutResult> Put(const std::string& key, Source& source,
-                                        const PutOptions& put) {
-    return client_.Put(key, source, put);
-  }
-  virtual absl::StatusOr<GetResult> Get(const std::string& key, Sink& sink, const GetOptions& get) {
-    return client_.Get(key, sink, get);
-  }
+                                        const PutOptions& put) = 0;
+  virtual absl::StatusOr<GetResult> Get(const std::string& key, Sink& sink,
+                                        const GetOptions& get) = 0;
   virtual absl::StatusOr<CopyResult> Copy(const std::string& source, const std::string& target,
-                                          const CopyOptions& copy) {
-    return client_.Copy(source, target, copy);
-  }
+                                          const CopyOptions& copy) = 0;
   // The attributes of what Get delivers.
-  virtual v1::ObjectInfo Shown(const v1::ObjectInfo& stored) const { return stored; }
-
- protected:
-  Client& client_;
+  virtual v1::ObjectInfo Shown(const v1::ObjectInfo& stored) const = 0;
 };
 
 }  // namespace ballast::client

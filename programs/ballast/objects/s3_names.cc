@@ -32,6 +32,11 @@ std::string BucketRecordKey(absl::string_view bucket) {
   return absl::StrCat(kReservedPrefix, "s3/buckets/", bucket);
 }
 
+// False also if the lookup fails.
+bool IsMissingBucket(Command& command, absl::string_view bucket) {
+  return absl::IsNotFound(command.client->Stat(BucketRecordKey(bucket), &command.cancel).status());
+}
+
 bool IsUsedThroughS3(Command& command) {
   return HasKeyBelow(command, absl::StrCat(kReservedPrefix, "s3/")).value_or(false) ||
          HasKeyBelow(command, kAccessKeysPrefix).value_or(false);
@@ -59,19 +64,15 @@ absl::Status ResolveS3Urls(Command& command, CliOptions& options) {
     Note("warning: the store has keys that start with s3://, so that is taken as part of the key");
     return absl::OkStatus();
   }
-  return RemoveS3Schemes(options);
+  RemoveS3Schemes(options);
+  return absl::OkStatus();
 }
 
-absl::Status RemoveS3Schemes(CliOptions& options) {
+void RemoveS3Schemes(CliOptions& options) {
   for (std::string* name : S3UrlsIn(options)) {
     name->erase(0, kS3Scheme.size());
     if (!name->empty() && !absl::StrContains(*name, '/')) name->push_back('/');
   }
-  return absl::OkStatus();
-}
-
-bool IsMissingBucket(Command& command, absl::string_view bucket) {
-  return absl::IsNotFound(command.client->Stat(BucketRecordKey(bucket), &command.cancel).status());
 }
 
 std::string KeyInside(const std::string& target, absl::string_view source) {

@@ -20,10 +20,7 @@ std::vector<std::string*> S3UrlsIn(CliOptions& options);
 // Rewrites arguments of the form s3://BUCKET/KEY as BUCKET/KEY, unless the store has keys that start with "s3://".
 absl::Status ResolveS3Urls(Command& command, CliOptions& options);
 // The same, whatever keys the store has.
-absl::Status RemoveS3Schemes(CliOptions& options);
-
-// False also if the lookup fails.
-bool IsMissingBucket(Command& command, absl::string_view bucket);
+void RemoveS3Schemes(CliOptions& options);
 
 // `target`, or if that names a bucket or ends with a slash, the key below it that ends like `source`.
 std::string KeyInside(const std::string& target, absl::string_view source);

@@ -32,16 +32,16 @@ std::string TemporaryKeyPrefix() {
 }
 
 // Removes the keys that killed imports left behind, and returns the id for this process.
-absl::StatusOr<std::string> ClaimKeyId(client::AccessKeys& keys,
-                                       absl::FunctionRef<absl::Status(const std::string&)> remove) {
+absl::StatusOr<std::string> ClaimKeyId(client::Command& command) {
   const std::string prefix = TemporaryKeyPrefix();
-  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> existing, keys.List());
+  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> existing,
+                   client::AccessKeys(*command.client).List());
   for (const client::AccessKey& key : existing) {
     absl::string_view rest = key.id;
     pid_t pid = 0;
     if (absl::ConsumePrefix(&rest, prefix) && absl::SimpleAtoi(rest, &pid) && pid > 0 &&
         (pid == ::getpid() || (::kill(pid, 0) != 0 && errno == ESRCH))) {
-      remove(key.id).IgnoreError();  // another import may have been faster
+      RemoveTemporaryKey(command, key.id).IgnoreError();  // another import may have been faster
     }
   }
   return absl::StrCat(prefix, ::getpid());
@@ -59,18 +59,9 @@ absl::Status RemoveTemporaryKey(client::Command& command, const std::string& id)
 }
 
 absl::StatusOr<api::AccessKey> CreateTemporaryKey(client::Command& command) {
-  client::AccessKeys keys(*command.client);
-  const auto remove = [&](const std::string& id) { return RemoveTemporaryKey(command, id); };
   api::CreateKeyRequest request;
-  ASSIGN_OR_RETURN(*request.mutable_id(), ClaimKeyId(keys, remove));
+  ASSIGN_OR_RETURN(*request.mutable_id(), ClaimKeyId(command));
   return command.Call<api::AccessKey>(request);
-}
-
-absl::StatusOr<client::AccessKey> CreateTemporaryKey(client::AccessKeys& keys) {
-  const auto remove = [&](const std::string& id) { return keys.Remove(id); };
-  client::AccessKey wanted;
-  ASSIGN_OR_RETURN(wanted.id, ClaimKeyId(keys, remove));
-  return keys.Create(wanted);
 }
 
 }  // namespace ballast::s3::importer

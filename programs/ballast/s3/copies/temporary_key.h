@@ -10,7 +10,6 @@ namespace ballast::s3::importer {
 // Creates an access key for this process, which the caller removes. Its id names the machine and
 // the process, so this also removes the keys that killed imports on this machine left behind.
 absl::StatusOr<api::AccessKey> CreateTemporaryKey(client::Command& command);
-absl::StatusOr<client::AccessKey> CreateTemporaryKey(client::AccessKeys& keys);
 
 // Also after an interrupt.
 absl::Status RemoveTemporaryKey(client::Command& command, const std::string& id);
