@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <unistd.h>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -161,6 +162,23 @@ struct SettingFlags {
   std::optional<ExpiryChange> expiry;
   s3::Tags tags;
 };
+
+// Adds `bucket NAME BUCKET`, and validates the bucket's name before `check`, which may be null.
+FlagSet& AddVerb(client::Verbs& verbs, const std::string& name, const std::string& help,
+                 const std::function<absl::Status(BucketClient&)>& run,
+                 const client::Verbs::Check& check = nullptr) {
+  const auto bucket = std::make_shared<std::string>();
+  const auto run_on_bucket = [bucket, run](client::Command& command) {
+    BucketClient target(command, *bucket);
+    return run(target);
+  };
+  const auto check_all = [bucket, check](const std::set<std::string>& given) -> absl::Status {
+    RETURN_IF_ERROR(s3::CheckBucketName(*bucket));
+    return check != nullptr ? check(given) : absl::OkStatus();
+  };
+  return verbs.Add("bucket " + name, help, run_on_bucket, check_all)
+      .Positional("BUCKET", bucket.get(), "Bucket name");
+}
 
 absl::Status CheckMode(const SettingFlags& flags, const Given& given,
                        absl::Span<const absl::string_view> modes) {
@@ -531,22 +549,6 @@ absl::Status RunUnset(BucketClient& bucket, const Setting& setting) {
 }
 
 }  // namespace
-
-FlagSet& AddVerb(client::Verbs& verbs, const std::string& name, const std::string& help,
-                 const std::function<absl::Status(BucketClient&)>& run,
-                 const client::Verbs::Check& check) {
-  const auto bucket = std::make_shared<std::string>();
-  const auto run_on_bucket = [bucket, run](client::Command& command) {
-    BucketClient target(command, *bucket);
-    return run(target);
-  };
-  const auto check_all = [bucket, check](const std::set<std::string>& given) -> absl::Status {
-    RETURN_IF_ERROR(s3::CheckBucketName(*bucket));
-    return check != nullptr ? check(given) : absl::OkStatus();
-  };
-  return verbs.Add("bucket " + name, help, run_on_bucket, check_all)
-      .Positional("BUCKET", bucket.get(), "Bucket name");
-}
 
 void AddDocumentVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<DocumentFlags>();

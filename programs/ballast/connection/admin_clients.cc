@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -59,6 +60,19 @@ constexpr absl::Duration kProbeTimeout = absl::Seconds(2);
 // For a server that is starting or busy.
 constexpr absl::Duration kServerAllowance = absl::Seconds(3);
 constexpr absl::Duration kProbePause = absl::Milliseconds(100);
+
+// Whether a call that lost its connection may be made again. `responded`: its stream had begun.
+bool MayRepeat(const admin::Method& method, bool responded) {
+  return method.repeatable() &&
+         (!responded || absl::StartsWith(method.name(), "Watch") || method.name() == "Backup");
+}
+
+// The error for one that may not.
+absl::Status LostCall(const admin::Method& method, const absl::Status& status) {
+  return method.audited() ? absl::UnavailableError(absl::StrCat(
+                                "the change may or may not have been made: ", status.message()))
+                          : status;
+}
 
 class ClusterAdmin final : public AdminClient {
  public:
@@ -346,31 +360,7 @@ std::string FirstNonEmpty(std::initializer_list<std::string> texts) {
   return "";
 }
 
-// The file of credentials overrides that of the configuration.
-absl::StatusOr<ProfileSettings> ReadProfile(const std::string& name, bool required,
-                                            const Variables& variables) {
-  const std::string home = variables("HOME");
-  const std::string credentials =
-      FirstNonEmpty({variables("AWS_SHARED_CREDENTIALS_FILE"), home + "/.aws/credentials"});
-  const std::string config = FirstNonEmpty({variables("AWS_CONFIG_FILE"), home + "/.aws/config"});
-  std::optional<ProfileSettings> all;
-  for (const std::string& path : {credentials, config}) {
-    if (::access(path.c_str(), F_OK) != 0) continue;
-    const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
-    if (!text.ok())
-      return absl::InvalidArgumentError(absl::StrCat(path, ": ", text.status().message()));
-    if (std::optional<ProfileSettings> found = ParseProfile(*text, name))
-      (all.has_value() ? *all : all.emplace()).merge(*found);
-  }
-  if (!all.has_value() && required) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("there is no profile '", name, "' in ", config, " or ", credentials));
-  }
-  return all.value_or(ProfileSettings());
-}
-
-}  // namespace
-
+// The settings of one profile in a file of the AWS tools; none if the file has no such section.
 std::optional<ProfileSettings> ParseProfile(absl::string_view text, const std::string& profile) {
   std::optional<ProfileSettings> settings;
   bool inside = false;
@@ -395,6 +385,31 @@ std::optional<ProfileSettings> ParseProfile(absl::string_view text, const std::s
   }
   return settings;
 }
+
+// The file of credentials overrides that of the configuration.
+absl::StatusOr<ProfileSettings> ReadProfile(const std::string& name, bool required,
+                                            const Variables& variables) {
+  const std::string home = variables("HOME");
+  const std::string credentials =
+      FirstNonEmpty({variables("AWS_SHARED_CREDENTIALS_FILE"), home + "/.aws/credentials"});
+  const std::string config = FirstNonEmpty({variables("AWS_CONFIG_FILE"), home + "/.aws/config"});
+  std::optional<ProfileSettings> all;
+  for (const std::string& path : {credentials, config}) {
+    if (::access(path.c_str(), F_OK) != 0) continue;
+    const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
+    if (!text.ok())
+      return absl::InvalidArgumentError(absl::StrCat(path, ": ", text.status().message()));
+    if (std::optional<ProfileSettings> found = ParseProfile(*text, name))
+      (all.has_value() ? *all : all.emplace()).merge(*found);
+  }
+  if (!all.has_value() && required) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("there is no profile '", name, "' in ", config, " or ", credentials));
+  }
+  return all.value_or(ProfileSettings());
+}
+
+}  // namespace
 
 bool IsLoopbackUrl(absl::string_view url) {
   const std::optional<s3::Url> parsed = s3::Url::Parse(url);

@@ -31,25 +31,8 @@ std::shared_ptr<AdminClient> MakeEndpointAdmin(Command& command, absl::Duration 
 // Whether an error of the latter says that something responded which is not the admin API.
 bool IsForeignResponse(const absl::Status& status);
 
-// Whether a call that lost its connection may be made again. `responded`: its stream had begun.
-inline bool MayRepeat(const admin::Method& method, bool responded) {
-  return method.repeatable() &&
-         (!responded || absl::StartsWith(method.name(), "Watch") || method.name() == "Backup");
-}
-
-// The error for one that may not.
-inline absl::Status LostCall(const admin::Method& method, const absl::Status& status) {
-  return method.audited() ? absl::UnavailableError(absl::StrCat(
-                                "the change may or may not have been made: ", status.message()))
-                          : status;
-}
-
 // The value of an environment variable; empty if it has none.
 using Variables = std::function<std::string(const char* name)>;
-
-// The settings of one profile in a file of the AWS tools; none if the file has no such section.
-std::optional<std::map<std::string, std::string>> ParseProfile(absl::string_view text,
-                                                               const std::string& profile);
 
 // Requires: `url` passes CheckStoreUrl.
 bool IsLoopbackUrl(absl::string_view url);

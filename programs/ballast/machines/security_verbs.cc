@@ -51,8 +51,12 @@ namespace {
 inline constexpr absl::Duration kUserCredentialsLifetime = absl::Hours(24 * 365);
 
 struct SecureOptions {
-  bool prepare = false;                 // stop while plain text is still accepted
-  bool force = false;                   // go on without servers that do not respond
+  bool prepare = false;  // stop while plain text is still accepted
+  bool rotate = false;
+  bool step = false;  // stop a rotation when the servers have completed one more phase
+  // Go on without servers that do not respond. In a rotation: do not wait for the credentials of
+  // clients and administrators.
+  bool force = false;
   std::string out;                      // directory for the operator's credentials; may be empty
   absl::Duration certificate_lifetime;  // zero: unchanged
 };
@@ -63,10 +67,6 @@ struct CredentialsOptions {
   std::string name;
   absl::Duration valid;  // zero: the cluster's certificate lifetime
 };
-
-// Writes credentials to `options.out`. If it holds a key already, that key's certificate is renewed.
-absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
-                                                     const CredentialsOptions& options);
 
 absl::Status CallSecure(Command& command, const SecureOptions& options,
                         api::SecureRequest::Stop stop) {
@@ -92,38 +92,7 @@ std::string AuthorityName(const std::string& authority) {
   return all.ok() ? all->front().name : "";
 }
 
-// Takes the cluster through the security modes while it serves. It can be interrupted and repeated.
-absl::Status SecureCluster(Command& command, const SecureOptions& options) {
-  if (!options.out.empty()) {
-    RETURN_IF_ERROR(CallSecure(command, options, api::SecureRequest::STOP_ENROLLED));
-    RETURN_IF_ERROR(IssueCredentialsInto(command, {.out = options.out,
-                                                   .role = Role::kAdministrator,
-                                                   .name = "ballast secure",
-                                                   .valid = kUserCredentialsLifetime})
-                        .status());
-    if (command.client != nullptr) RETURN_IF_ERROR(UseCredentialsDirectory(options.out));
-  } else if (WouldLockOut(command)) {
-    return absl::FailedPreconditionError(
-        "you would lock yourself out: specify --out DIR for your administrator credentials");
-  }
-  return CallSecure(
-      command, options,
-      options.prepare ? api::SecureRequest::STOP_PREPARED : api::SecureRequest::STOP_UNSPECIFIED);
-}
-
-// Names the disks that do not have the current keys, if the cluster responds.
-void NoteIncompleteDisks(Command& command) {
-  const auto get_status = [&command]() -> absl::StatusOr<ClusterStatus> {
-    if (command.client != nullptr) return command.client->Status(&command.cancel);
-    ASSIGN_OR_RETURN(const auto response,
-                     command.Call<api::GetStatusResponse>(api::GetStatusRequest()));
-    return admin::StatusOf(response);
-  };
-  if (const auto status = get_status(); status.ok()) {
-    for (const std::string& line : DescribeIncompleteDisks(*status)) Note(line);
-  }
-}
-
+// Writes credentials to `options.out`. If it holds a key already, that key's certificate is renewed.
 absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
                                                      const CredentialsOptions& options) {
   ASSIGN_OR_RETURN(auto trust,
@@ -170,10 +139,37 @@ absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
   return issued.credential();
 }
 
-struct RotateOptions {
-  bool force = false;  // do not wait for the credentials of clients and administrators
-  bool step = false;   // stop when the servers have completed one more phase
-};
+// Takes the cluster through the security modes while it serves. It can be interrupted and repeated.
+absl::Status SecureCluster(Command& command, const SecureOptions& options) {
+  if (!options.out.empty()) {
+    RETURN_IF_ERROR(CallSecure(command, options, api::SecureRequest::STOP_ENROLLED));
+    RETURN_IF_ERROR(IssueCredentialsInto(command, {.out = options.out,
+                                                   .role = Role::kAdministrator,
+                                                   .name = "ballast secure",
+                                                   .valid = kUserCredentialsLifetime})
+                        .status());
+    if (command.client != nullptr) RETURN_IF_ERROR(UseCredentialsDirectory(options.out));
+  } else if (WouldLockOut(command)) {
+    return absl::FailedPreconditionError(
+        "you would lock yourself out: specify --out DIR for your administrator credentials");
+  }
+  return CallSecure(
+      command, options,
+      options.prepare ? api::SecureRequest::STOP_PREPARED : api::SecureRequest::STOP_UNSPECIFIED);
+}
+
+// Names the disks that do not have the current keys, if the cluster responds.
+void NoteIncompleteDisks(Command& command) {
+  const auto get_status = [&command]() -> absl::StatusOr<ClusterStatus> {
+    if (command.client != nullptr) return command.client->Status(&command.cancel);
+    ASSIGN_OR_RETURN(const auto response,
+                     command.Call<api::GetStatusResponse>(api::GetStatusRequest()));
+    return admin::StatusOf(response);
+  };
+  if (const auto status = get_status(); status.ok()) {
+    for (const std::string& line : DescribeIncompleteDisks(*status)) Note(line);
+  }
+}
 
 constexpr absl::Duration kRotationPollInterval = absl::Milliseconds(200);
 // Servers that run have reported by then.
@@ -203,9 +199,11 @@ std::string FinishedText(const api::KeyRotation& rotation) {
   return text;
 }
 
+// `ballast secure --rotate`: begins a rotation or continues the one in progress, and prints the result. If
+// the command uses a credentials directory, it renews that too.
 class KeyRotator {
  public:
-  KeyRotator(Command& command, const RotateOptions& options)
+  KeyRotator(Command& command, const SecureOptions& options)
       : command_(command), options_(options) {}
 
   absl::Status Run() {
@@ -316,21 +314,10 @@ class KeyRotator {
   }
 
   Command& command_;
-  const RotateOptions& options_;
+  const SecureOptions& options_;
   api::KeyRotation state_;
   v1::RotationPhase shown_ = v1::ROTATION_PHASE_UNSPECIFIED;
   v1::RotationPhase updated_ = v1::ROTATION_PHASE_UNSPECIFIED;
-};
-
-// `ballast secure --rotate`: begins a rotation or continues the one in progress, and prints the result. If
-// the command uses a credentials directory, it renews that too.
-absl::Status RunKeyRotation(Command& command, const RotateOptions& options) {
-  return KeyRotator(command, options).Run();
-}
-
-struct SecureFlags : SecureOptions {
-  bool rotate = false;
-  bool step = false;
 };
 
 struct CredentialsFlags {
@@ -350,7 +337,7 @@ bool IsSecured(Command& command) {
   return trust.ok() && trust->mode() == v1::SECURITY_MODE_ENFORCED;
 }
 
-absl::Status CheckSecureFlags(const SecureFlags& flags, const std::set<std::string>& given) {
+absl::Status CheckSecureFlags(const SecureOptions& flags, const std::set<std::string>& given) {
   if (flags.step && !flags.rotate) return Misuse("--step needs --rotate");
   for (const char* flag : {"--out", "--prepare", "--certificate-lifetime"}) {
     if (flags.rotate && given.contains(flag))
@@ -359,9 +346,8 @@ absl::Status CheckSecureFlags(const SecureFlags& flags, const std::set<std::stri
   return absl::OkStatus();
 }
 
-absl::Status RunSecure(Command& command, const SecureFlags& options) {
-  if (options.rotate)
-    return RunKeyRotation(command, {.force = options.force, .step = options.step});
+absl::Status RunSecure(Command& command, const SecureOptions& options) {
+  if (options.rotate) return KeyRotator(command, options).Run();
   RETURN_IF_ERROR(SecureCluster(command, options));
   NoteIncompleteDisks(command);
   const bool secured = !options.prepare || IsSecured(command);
@@ -438,7 +424,7 @@ absl::Status CheckCredentialsFlags(CredentialsFlags& flags, const std::set<std::
 }  // namespace
 
 void AddSecurityVerbs(Verbs& verbs) {
-  const auto secure = std::make_shared<SecureFlags>();
+  const auto secure = std::make_shared<SecureOptions>();
   verbs
       .Add(
           "secure",

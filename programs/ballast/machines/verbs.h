@@ -15,6 +15,5 @@ void AddMemberVerbs(Verbs& verbs);    // member
 void AddSecurityVerbs(Verbs& verbs);  // secure, credentials
 
 void AddSealingKeyVerbs(Verbs& verbs);
-void AddMayStopVerb(Verbs& verbs);
 
 }  // namespace ballast::client

@@ -71,6 +71,57 @@ Findings FoldSimilarFindings(const Findings& findings) {
   return folded;
 }
 
+std::string LabeledFindingLine(const v1::Finding& finding) {
+  const v1::Finding::Severity severity = finding.severity();
+  const char* const label = severity >= v1::Finding::SEVERITY_CRITICAL  ? "critical  "
+                            : severity >= v1::Finding::SEVERITY_UNKNOWN ? "problem   "
+                            : severity == v1::Finding::SEVERITY_WARNING ? "warning   "
+                            : IsStandingAdvice(finding)                 ? "advice    "
+                                                                        : "notice    ";
+  return absl::StrCat(label, FindingLine(finding), "\n");
+}
+
+std::string StoredLine(const api::GetStatusResponse& status) {
+  if (!status.has_space()) return "stored    not known now\n";
+  const api::Space& space = status.space();
+  std::string text = "stored    ";
+  if (space.buckets() > 0) {
+    absl::StrAppend(&text, Quantity(space.buckets(), "bucket", "buckets"), ", ");
+  }
+  text += Quantity(space.objects(), "object", "objects");
+  if (space.objects() > space.unsized_objects() || space.object_bytes() > 0) {
+    absl::StrAppend(&text, " (", space.unsized_objects() > 0 ? "at least " : "",
+                    FormatBytes(space.object_bytes()), ")");
+  }
+  const auto add = [&text](const char* name, uint64_t bytes) {
+    if (bytes > 0) absl::StrAppend(&text, ", ", name, " (", FormatBytes(bytes), ")");
+  };
+  add("old versions", space.noncurrent_bytes());
+  add("undo", space.undo_bytes());
+  add("open uploads", space.upload_bytes());
+  if (space.has_disks()) {
+    absl::StrAppend(&text, "; takes ", FormatBytes(space.disks().store_bytes()),
+                    space.disks().missing_disks() > 0 ? " on the disks that respond"
+                                                      : " with redundancy and metadata");
+  }
+  return text + "\n";
+}
+
+// Explains why more objects are `affected` by a problem than are stored; otherwise empty.
+std::string AffectedCountNote(const api::GetStatusResponse& status, uint64_t affected) {
+  if (!status.has_space() || affected <= status.space().objects()) return "";
+  return "          old versions and unfinished writes also count as affected objects\n";
+}
+
+// "7.4 GiB at most for new objects, with 3 copies". Requires: has_usable_bytes().
+std::string UsableText(const v1::Capacity& capacity) {
+  const uint32_t parity = capacity.parity_fragments();
+  return absl::StrCat(FormatBytes(capacity.usable_bytes()), " at most for new objects, with ",
+                      capacity.data_fragments() > 1
+                          ? absl::StrCat(capacity.data_fragments(), "+", parity, " erasure coding")
+                          : Quantity(parity + 1, "copy", "copies"));
+}
+
 std::string MostUrgentFindingLines(Findings findings) {
   const bool fails_check = WorstSeverity(findings) >= v1::Finding::SEVERITY_UNKNOWN;
   std::erase_if(findings, [fails_check](const v1::Finding& finding) {
@@ -187,55 +238,6 @@ std::string ReplicationSummaryLines(const api::ReplicationStatus& replication) {
 
 }  // namespace
 
-std::string LabeledFindingLine(const v1::Finding& finding) {
-  const v1::Finding::Severity severity = finding.severity();
-  const char* const label = severity >= v1::Finding::SEVERITY_CRITICAL  ? "critical  "
-                            : severity >= v1::Finding::SEVERITY_UNKNOWN ? "problem   "
-                            : severity == v1::Finding::SEVERITY_WARNING ? "warning   "
-                            : IsStandingAdvice(finding)                 ? "advice    "
-                                                                        : "notice    ";
-  return absl::StrCat(label, FindingLine(finding), "\n");
-}
-
-std::string StoredLine(const api::GetStatusResponse& status) {
-  if (!status.has_space()) return "stored    not known now\n";
-  const api::Space& space = status.space();
-  std::string text = "stored    ";
-  if (space.buckets() > 0) {
-    absl::StrAppend(&text, Quantity(space.buckets(), "bucket", "buckets"), ", ");
-  }
-  text += Quantity(space.objects(), "object", "objects");
-  if (space.objects() > space.unsized_objects() || space.object_bytes() > 0) {
-    absl::StrAppend(&text, " (", space.unsized_objects() > 0 ? "at least " : "",
-                    FormatBytes(space.object_bytes()), ")");
-  }
-  const auto add = [&text](const char* name, uint64_t bytes) {
-    if (bytes > 0) absl::StrAppend(&text, ", ", name, " (", FormatBytes(bytes), ")");
-  };
-  add("old versions", space.noncurrent_bytes());
-  add("undo", space.undo_bytes());
-  add("open uploads", space.upload_bytes());
-  if (space.has_disks()) {
-    absl::StrAppend(&text, "; takes ", FormatBytes(space.disks().store_bytes()),
-                    space.disks().missing_disks() > 0 ? " on the disks that respond"
-                                                      : " with redundancy and metadata");
-  }
-  return text + "\n";
-}
-
-std::string AffectedCountNote(const api::GetStatusResponse& status, uint64_t affected) {
-  if (!status.has_space() || affected <= status.space().objects()) return "";
-  return "          old versions and unfinished writes also count as affected objects\n";
-}
-
-std::string UsableText(const v1::Capacity& capacity) {
-  const uint32_t parity = capacity.parity_fragments();
-  return absl::StrCat(FormatBytes(capacity.usable_bytes()), " at most for new objects, with ",
-                      capacity.data_fragments() > 1
-                          ? absl::StrCat(capacity.data_fragments(), "+", parity, " erasure coding")
-                          : Quantity(parity + 1, "copy", "copies"));
-}
-
 std::string StatusSummaryText(const api::GetStatusResponse& status) {
   const Findings findings(status.findings().begin(), status.findings().end());
   const api::Redundancy& redundancy = status.redundancy();
@@ -312,11 +314,7 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
                     first == last ? first : absl::StrCat(first, " to ", last),
                     "; 'ballast free' erases them now, and ends their undo\n");
   }
-  std::vector<v1::DrainState> drains(state.drains().begin(), state.drains().end());
-  if (!drains.empty()) {
-    absl::StrAppend(&text, DrainsText(drains));
-  }
-  return text;
+  return text + DrainsText({state.drains().begin(), state.drains().end()});
 }
 
 // The summary line shows the severity of all other findings that fail --check.

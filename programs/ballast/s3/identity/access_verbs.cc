@@ -94,11 +94,7 @@ void AddExplainAccessVerb(client::Verbs& verbs) {
           "aws:SourceIp=10.0.0.7");
 }
 
-}  // namespace
-
 // `ballast user`, `ballast policy` and `ballast key list`.
-
-namespace {
 
 // "films, music: list, read; logs: write (some keys)", "all buckets: list, read" or "nothing".
 std::string RightsText(const google::protobuf::RepeatedPtrField<api::BucketRights>& rights,
