@@ -11,11 +11,6 @@ inline std::string HostOf(const std::string& address) {
   return std::string(HostOfAddress(address));
 }
 
-// `address` with a port that is `further` ones behind.
-inline std::string PortBehind(const std::string& address, size_t further) {
-  return WithPortOffset(address, further);
-}
-
 // Where a server listens that others know under `address`: a name may lead to the loopback interface on its
 // own machine.
 inline std::string ListenAddress(const std::string& address) {

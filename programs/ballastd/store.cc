@@ -19,6 +19,7 @@
 #include "common/rpc/server/own_address.h"
 #include "common/security/crypto.h"
 #include "common/security/key_files.h"
+#include "common/types/cluster/nodes.h"
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -267,23 +268,16 @@ void Store::ReloadDisks(const std::vector<std::string>& directories) {
   }
 }
 
-std::set<std::string> Store::WorkingServers() const {
-  std::set<std::string> ids;
-  for (const NodeDisk& disk : keeper_->Describe().disks) {
-    if (disk.problem.empty() && !disk.server_id.empty()) ids.insert(disk.server_id);
-  }
-  return ids;
-}
-
 absl::Status Store::ChooseAddress(const std::string& wanted, shardctl::Options& shardctl,
                                   master::Options& master) {
   FileSystem& fs = mirror_->file_system();
   const std::string stored = trust_->store().Get().address;
   if (stored.empty()) {
     ASSIGN_OR_RETURN(address_, MoveLoneMember(fs, shardctl.folder, "shardctl", wanted));
-    ASSIGN_OR_RETURN(const std::string master_address,
-                     MoveLoneMember(fs, master.folder, "master",
-                                    wanted.empty() ? "" : PortBehind(wanted, kMasterPortOffset)));
+    ASSIGN_OR_RETURN(
+        const std::string master_address,
+        MoveLoneMember(fs, master.folder, "master",
+                       wanted.empty() ? "" : WithPortOffset(wanted, kMasterPortOffset)));
     master.listen = ListenAddress(master_address);
   } else {
     // `ballast machine add` has moved the node off the loopback address that its start script may name.
@@ -299,7 +293,7 @@ absl::Status Store::ChooseAddress(const std::string& wanted, shardctl::Options& 
                                     "restart with --cluster-address"));
     }
     shardctl.advertise = address_;
-    master.advertise = PortBehind(address_, kMasterPortOffset);
+    master.advertise = WithPortOffset(address_, kMasterPortOffset);
     master.listen = ListenAddress(master.advertise);
   }
   shardctl.listen = ListenAddress(address_);

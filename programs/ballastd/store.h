@@ -124,7 +124,7 @@ class Store {
   // Runs a repeatable step of the start that needs the cluster. It is repeated while its
   // failure is transient, which is reported to `observer`. CANCELLED: a stop signal is pending.
   absl::Status RunStartStep(const WaitObserver& observer, absl::FunctionRef<absl::Status()> step);
-  size_t disks() const { return WorkingServers().size(); }
+  size_t disks() const { return keeper_->WorkingServers().size(); }
   std::vector<NodeDisk> Directories() const { return keeper_->DescribeAll().disks; }
   std::string cluster_id() const { return keeper_->cluster_id(); }
   // For the directories that the next start is given: adds those that are new or were replaced, in the
@@ -164,7 +164,6 @@ class Store {
   NodeStorage DescribeStorage();
   absl::Status Connect();
   absl::Status AwaitMajority(const StoreOptions& options);
-  std::set<std::string> WorkingServers() const;
   // Has the masters' group own the shards, at its present address.
   absl::Status JoinMasters();
   absl::Status AwaitMasters(const StoreOptions& options);

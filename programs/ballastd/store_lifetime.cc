@@ -147,7 +147,7 @@ void Store::AwaitSecured() {
 void Store::AwaitDisks() {
   const client::RetryLimits limits = {.total = absl::Seconds(1)};
   const auto in_use = [&] {
-    const std::set<std::string> ours = WorkingServers();
+    const std::set<std::string> ours = keeper_->WorkingServers();
     const auto status = client_->metadata().AskAnyGroup<v1::ListServersResponse>(
         v1::ListServersRequest(), client::CallControl{nullptr, limits});
     return status.ok() && std::count_if(status->servers().begin(), status->servers().end(),

@@ -132,6 +132,13 @@ class MemberPlanner {
     return best;
   }
 
+  const Seat* MostDispensable(bool (*matches)(const Seat&)) const {
+    return Best(matches, [&](const Seat& seat) {
+      return std::tuple(!seat.responds(), seat.incomplete, Crowding(*seat.node),
+                        seat.node->node_id());
+    });
+  }
+
   // Members that contribute nothing go first: they raise the majority, and may occupy an address.
   Step DropGone() const {
     for (const Seat& seat : seats_) {
@@ -213,22 +220,13 @@ class MemberPlanner {
   Step Demote() const {
     if (voters_ <= target_) return std::nullopt;
     const Seat* const surplus =
-        Best([](const Seat& seat) { return seat.active() && seat.voter(); },
-             [&](const Seat& seat) {
-               return std::tuple(!seat.responds(), seat.incomplete, Crowding(*seat.node),
-                                 seat.node->node_id());
-             });
+        MostDispensable([](const Seat& seat) { return seat.active() && seat.voter(); });
     return Make(Request::CHANGE_DEMOTE, *surplus->node);
   }
 
   // Also makes way for a machine in a zone that has no voter.
   Step DropSurplusLearner() const {
-    const Seat* const learner =
-        Best([](const Seat& seat) { return !seat.voter(); },
-             [&](const Seat& seat) {
-               return std::tuple(!seat.responds(), seat.incomplete, Crowding(*seat.node),
-                                 seat.node->node_id());
-             });
+    const Seat* const learner = MostDispensable([](const Seat& seat) { return !seat.voter(); });
     if (learner == nullptr) return std::nullopt;
     const bool makes_way = candidate_ != nullptr && Crowding(*candidate_) == 0 &&
                            Crowding(*learner->node) > 0 && voters_ == target_;

@@ -55,11 +55,6 @@ class GroupPlanner {
     return leader == view_.leaders.end() ? nullptr : &leader->second;
   }
 
-  bool IsActive(uint32_t node_id) const {
-    const v1::Node* const node = client::FindNode(view_.cluster, node_id);
-    return node != nullptr && node->state() == v1::NODE_STATE_ACTIVE;
-  }
-
   // No shard migrates, and every group that has joined can take part in a migration.
   bool IsCalm() const {
     return view_.shards.moving().empty() && view_.shards.leaving_groups().empty() &&
@@ -74,7 +69,7 @@ class GroupPlanner {
     size_t voters = 0;
     for (const v1::GroupMember& member : leader->members()) {
       if (!member.voter()) continue;
-      if (!member.responds() || !IsActive(member.node_id())) return false;
+      if (!member.responds() || !seats_.IsActive(member.node_id())) return false;
       ++voters;
     }
     return voters == kSeatsPerGroup;
@@ -218,7 +213,8 @@ class GroupPlanner {
     std::optional<std::pair<int64_t, uint32_t>> chosen;
     for (const Group& group : layout_.groups()) {
       const std::pair<int64_t, uint32_t> rank = {
-          -absl::c_count_if(group.seats(), [&](uint32_t node_id) { return IsActive(node_id); }),
+          -absl::c_count_if(group.seats(),
+                            [&](uint32_t node_id) { return seats_.IsActive(node_id); }),
           group.group_id()};
       if (group.group_id() != kNodeGroup && (!chosen.has_value() || rank > *chosen)) chosen = rank;
     }

@@ -59,6 +59,7 @@ class SeatPlanner {
   uint32_t ChooseFounder(uint32_t group_id) const;
   // Every machine with a seat votes, and no change of the members is due.
   bool IsSteady(const Group& group) const;
+  bool IsActive(uint32_t node_id) const;
   // Without the seat of the node `except`.
   client::ZoneCounts ZonesOf(const Group& group, uint32_t except = 0) const;
 
@@ -69,7 +70,6 @@ class SeatPlanner {
   };
 
   const v1::Node& NodeOf(uint32_t node_id) const { return *nodes_.at(node_id); }
-  bool IsActive(uint32_t node_id) const;
   const v1::GetMembersResponse* LeaderOf(const Group& group) const;
   bool LacksVoter(const Group& group) const;
   bool HasFailed(const Group& group, uint32_t node_id) const;

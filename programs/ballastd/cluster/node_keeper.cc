@@ -49,8 +49,6 @@ NodeKeeper::NodeKeeper(Self self, TrustAgent& trust, const shardctl::Server& con
                      [this] { return SealKeys(); });
 }
 
-NodeKeeper::~NodeKeeper() = default;
-
 JobResult NodeKeeper::SealKeys() {
   if (IsStopRequested() || !controller_.members().is_leader() ||
       trust_.store().Get().sealing_key.empty()) {

@@ -47,7 +47,6 @@ class NodeKeeper {
 
   NodeKeeper(Self self, TrustAgent& trust, const shardctl::Server& controller,
              client::Client& client, DiskKeeper& disks);
-  ~NodeKeeper();
 
  private:
   JobResult Tick();

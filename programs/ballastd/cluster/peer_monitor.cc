@@ -15,6 +15,7 @@
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server/server_call.h"
 #include "common/rpc/trust/rpc_roles.h"
+#include "common/types/cluster/nodes.h"
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/membership/enrollment.h"
 #include "protos/cluster_service.pb.h"
@@ -127,11 +128,11 @@ void PeerMonitor::IntroduceMembers() {
   // If this node has moved, any address that it knows may now be another member's.
   const auto has_moved = [this](const v1::GetMembersResponse& group, size_t offset) {
     const v1::GroupMember* const own = client::FindMember(group, group.node_id());
-    return own != nullptr && own->address() != PortBehind(options_.controllers.front(), offset);
+    return own != nullptr && own->address() != WithPortOffset(options_.controllers.front(), offset);
   };
   const bool moved = has_moved(controller_.members(), 0) || has_moved(masters, kMasterPortOffset);
   for (const std::string& address : moved ? options_.controllers : options_.given) {
-    const std::string master = PortBehind(address, kMasterPortOffset);
+    const std::string master = WithPortOffset(address, kMasterPortOffset);
     const auto is_there = [&](const v1::GroupMember& member) { return member.address() == master; };
     if (!moved && absl::c_linear_search(known, address) &&
         absl::c_any_of(masters.members(), is_there))
@@ -155,7 +156,7 @@ void PeerMonitor::IntroduceMovedMasters() {
   for (const v1::GroupMember& member : masters.members()) {
     const v1::Node* const node = client::FindNode(*cluster, member.node_id());
     if (node == nullptr || node->node_id() == masters.node_id()) continue;
-    const std::string address = PortBehind(node->address(), kMasterPortOffset);
+    const std::string address = WithPortOffset(node->address(), kMasterPortOffset);
     if (address != member.address()) master_.Introduce(NodeId(node->node_id()), address);
   }
 }
@@ -262,10 +263,11 @@ absl::StatusOr<bool> MasterHost::MayDiscard(ShardctlClient& controller,
                             .Members(client::MasterAddresses(cluster, current, group));
     return leader.ok() && IsReleased(own, &*leader);
   }
-  ASSIGN_OR_RETURN(const auto status,
-                   CallServer<v1::GetGroupStatusResponse>(
-                       *channels.Get(PortBehind(trust_.store().Get().address, kMasterPortOffset)),
-                       identity_.cluster_id, v1::GetGroupStatusRequest(), kHostCallLimit));
+  ASSIGN_OR_RETURN(
+      const auto status,
+      CallServer<v1::GetGroupStatusResponse>(
+          *channels.Get(WithPortOffset(trust_.store().Get().address, kMasterPortOffset)),
+          identity_.cluster_id, v1::GetGroupStatusRequest(), kHostCallLimit));
   v1::QueryRequest request;
   request.set_version(status.config_version());
   ASSIGN_OR_RETURN(const auto applied, controller.Query(request, kHostCallLimit));
@@ -280,7 +282,7 @@ absl::StatusOr<bool> MasterHost::MayDiscard(ShardctlClient& controller,
 
 absl::Status MasterHost::Replace(MasterRole role) {
   const uint32_t from = identity_.group.value();
-  options_.advertise = PortBehind(trust_.store().Get().address, kMasterPortOffset);
+  options_.advertise = WithPortOffset(trust_.store().Get().address, kMasterPortOffset);
   options_.listen = ListenAddress(options_.advertise);
   // The next start compares the disks with it.
   const auto registry =

@@ -246,8 +246,6 @@ absl::Status Supervisor::SetServerState(const v1::Node& node, const std::string&
 
 namespace {
 
-absl::Duration GroupCallLimit() { return AdaptedTimeout(absl::Seconds(2)); }
-
 const char* EventOf(GroupStep::Kind kind) {
   switch (kind) {
     case GroupStep::Kind::kFound:
@@ -277,14 +275,14 @@ const char* EventOf(GroupStep::Kind kind) {
 
 absl::Status Submit(ShardctlClient& controller, const GroupStep& step) {
   if (const auto* const join = std::get_if<v1::JoinRequest>(&step.request)) {
-    return controller.Call<v1::JoinResponse>(*join, GroupCallLimit()).status();
+    return controller.Call<v1::JoinResponse>(*join, SupervisorCallLimit()).status();
   }
   if (const auto* const leave = std::get_if<v1::LeaveRequest>(&step.request)) {
-    return controller.Call<v1::LeaveResponse>(*leave, GroupCallLimit()).status();
+    return controller.Call<v1::LeaveResponse>(*leave, SupervisorCallLimit()).status();
   }
   return controller
       .Call<v1::SetGroupLayoutResponse>(std::get<v1::SetGroupLayoutRequest>(step.request),
-                                        GroupCallLimit())
+                                        SupervisorCallLimit())
       .status();
 }
 
@@ -332,7 +330,7 @@ absl::StatusOr<bool> GroupDriver::Step(GroupsView view) {
   v1::WatchRequest request;
   request.set_after_config_version(view.shards.configuration().version());
   request.set_registry_version(registry_version_);
-  ASSIGN_OR_RETURN(const auto news, controller_.Watch(request, GroupCallLimit()));
+  ASSIGN_OR_RETURN(const auto news, controller_.Watch(request, SupervisorCallLimit()));
   if (news.has_registry()) {
     registry_version_ = news.registry().version();
     fixed_ = news.registry().settings().master_groups();

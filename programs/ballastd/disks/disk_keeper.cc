@@ -14,6 +14,7 @@
 #include "common/env/optional_thread.h"
 #include "common/env/semaphore.h"
 #include "common/rpc/retry_policy.h"
+#include "common/types/cluster/nodes.h"
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/process/node_metrics.h"
 #include "services/chunkserver/control/neighbors.h"
@@ -136,7 +137,7 @@ chunkserver::Options DiskKeeper::ServerOptions(size_t index, const std::string& 
   options.folder = JoinPath(path, "chunkserver");
   options.cluster_id = cluster_.id;
   options.shardctl = cluster_.controllers;
-  options.advertise = PortBehind(cluster_.address, kFirstDiskPortOffset + index);
+  options.advertise = WithPortOffset(cluster_.address, kFirstDiskPortOffset + index);
   options.listen = ListenAddress(options.advertise);
   options.name = path;
   options.zone = cluster_.zone;
@@ -353,7 +354,7 @@ void DiskKeeper::Relocate(const std::string& address, const std::string& zone) {
   cluster_.zone = zone;
   for (size_t i = 0; i < running_.size(); ++i) {
     if (running_[i].server != nullptr) {
-      running_[i].server->Relocate(PortBehind(address, kFirstDiskPortOffset + i), zone);
+      running_[i].server->Relocate(WithPortOffset(address, kFirstDiskPortOffset + i), zone);
     }
   }
 }
@@ -366,6 +367,14 @@ std::string DiskKeeper::cluster_id() const {
 std::set<std::string> DiskKeeper::ServerIds() const {
   absl::ReaderMutexLock lock(&mu_);
   return survey_.ServerIds();
+}
+
+std::set<std::string> DiskKeeper::WorkingServers() const {
+  std::set<std::string> ids;
+  for (const NodeDisk& disk : Describe().disks) {
+    if (disk.problem.empty() && !disk.server_id.empty()) ids.insert(disk.server_id);
+  }
+  return ids;
 }
 
 std::set<std::string> DiskKeeper::ServersOfLoneStore() const {
@@ -415,10 +424,8 @@ NodeStorage DiskKeeper::Describe() const {
 }
 
 bool DiskKeeper::MayHost(const std::string& server_id) const {
-  absl::ReaderMutexLock lock(&mu_);
-  return std::any_of(running_.begin(), running_.end(), [&](const Running& disk) {
-    return disk.server != nullptr && disk.server->identity().server_id() == server_id;
-  });
+  return AnyServer(
+      [&](chunkserver::Server& server) { return server.identity().server_id() == server_id; });
 }
 
 std::optional<LocalChunk> DiskKeeper::FindOpen(const std::string& server_id,

@@ -106,6 +106,7 @@ class DiskKeeper : public OwnChunkServers {
 
   std::string cluster_id() const;  // empty before StartServers
   std::set<std::string> ServerIds() const;
+  std::set<std::string> WorkingServers() const;
   // Also those of missing and replaced disks. None once the store is a node of a cluster.
   std::set<std::string> ServersOfLoneStore() const;
   NodeStorage Describe() const;     // the data disks

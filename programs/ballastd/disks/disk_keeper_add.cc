@@ -101,10 +101,7 @@ void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
 
 // Also waits for the new servers to register, so that the operator's next command counts them.
 absl::Status DiskKeeper::RaiseProtection(ShardctlClient& controller, const v1::Registry& before) {
-  std::set<std::string> working;
-  for (const NodeDisk& disk : Describe().disks) {
-    if (disk.problem.empty() && !disk.server_id.empty()) working.insert(disk.server_id);
-  }
+  const std::set<std::string> working = WorkingServers();
   const auto is_working = [&](const auto& server) { return working.contains(server.server_id()); };
   client::Pacer& pacer = client::RealPacer();
   const SteadyTime deadline = pacer.Now() + kRegistrationWait;

@@ -29,6 +29,7 @@
 #include "common/base/status_macros.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/disk_arguments.h"
+#include "common/cli/stop_signal.h"
 #include "common/env/files/file_system.h"
 #include "common/env/optional_thread.h"
 #include "common/env/semaphore.h"
@@ -224,7 +225,7 @@ absl::Status DiskProbe::Await() {
   const auto awaited = [](const Child& child) { return child.pipe >= 0 && !child.late; };
   absl::Duration silence;
   while (absl::c_any_of(children_, awaited)) {
-    if (StopIsPending()) return absl::CancelledError("stopped");
+    if (IsStopSignalPending()) return absl::CancelledError("stopped");
     const bool any_disk = std::any_of(
         children_.begin(), children_.begin() + static_cast<ptrdiff_t>(disks_), responded);
     const bool half = 2 * absl::c_count_if(children_, responded) >= std::ssize(children_);

@@ -46,6 +46,7 @@
 #include "common/types/cluster/nodes.h"
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/membership/enrollment.h"
+#include "programs/ballastd/membership/second_cluster.h"
 #include "programs/ballastd/start/start_wait.h"
 #include "protos/master_service.pb.h"
 #include "protos/membership_service.pb.h"
@@ -169,10 +170,7 @@ absl::Status GuardCopiedLogs(mirror::Mirror& mirror, const LogOrigin& origin) {
       directories.push_back(directory);
     } else if (origin.moves && !same_machine) {
       const auto own = ReadStoredMembers(fs, directory);
-      const auto only_self_votes = [&own](const v1::GroupMember& member) {
-        return member.voter() == (member.node_id() == own->node_id());
-      };
-      if (own.ok() && !own->members().empty() && absl::c_all_of(own->members(), only_self_votes)) {
+      if (own.ok() && !own->members().empty() && IsOnlyVoter(*own, /*formatted_as_spare=*/false)) {
         RETURN_IF_ERROR(CheckLoneVoterIsCurrent(fs, directory, *own, origin.group));
       } else {
         directories.push_back(directory);

@@ -400,7 +400,7 @@ class Joiner {
     if (port_ != nullptr) return absl::OkStatus();
     const std::string first = ListenAddress(options_.address);
     for (size_t i = 0; i < kFirstDiskPortOffset + options_.disks.size(); ++i) {
-      RETURN_IF_ERROR(CheckPortIsFree(PortBehind(first, i), "--cluster-address"));
+      RETURN_IF_ERROR(CheckPortIsFree(WithPortOffset(first, i), "--cluster-address"));
     }
     const std::string s3 = (absl::StartsWith(s3_address_, ":") ? "0.0.0.0" : "") + s3_address_;
     if (ValidateAddress(s3).ok()) RETURN_IF_ERROR(CheckPortIsFree(s3, "--listen"));
@@ -417,7 +417,7 @@ class Joiner {
     request.set_probe_ports(static_cast<uint32_t>(kFirstDiskPortOffset + options_.disks.size()));
     for (size_t i = other_ports_.size() + 1; i < request.probe_ports(); ++i) {
       ASSIGN_OR_RETURN(auto port,
-                       GrpcServer::Start(PortBehind(ListenAddress(options_.address), i), {}));
+                       GrpcServer::Start(WithPortOffset(ListenAddress(options_.address), i), {}));
       other_ports_.push_back(std::move(port));
     }
     CrashIfTested("listening");

@@ -17,6 +17,7 @@
 #include "common/mirror/layout.h"
 #include "common/raft/storage/member_folder.h"
 #include "common/security/security_directory.h"
+#include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/disks/disk_entries.h"
@@ -163,7 +164,7 @@ absl::Status FormatMetadata(FileSystem& fs, const std::string& home, const std::
   };
   // The shard controller is last: its folder says that all is there.
   master::Options master;
-  describe(master, "master", PortBehind(address, kMasterPortOffset));
+  describe(master, "master", WithPortOffset(address, kMasterPortOffset));
   master.cluster_id = master.join ? joined.cluster_id : MakeUuid();
   ASSIGN_OR_RETURN(const bool begun, fs.Exists(JoinPath(master.folder, "identity")));
   if (begun) {

@@ -21,6 +21,7 @@
 #include "common/raft/storage/member_folder.h"
 #include "common/raft/storage/snapshot_replacement.h"
 #include "common/rpc/server/server_call.h"
+#include "common/types/cluster/nodes.h"
 #include "common/types/error_texts.h"
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/cluster/other_nodes.h"
@@ -71,7 +72,7 @@ std::vector<std::string> MetadataRepair::Peers(const std::string& service) const
   if (!KnowsOtherNodes(stored)) return peers;
   stored.controllers.insert(stored.controllers.end(), controllers_.begin(), controllers_.end());
   for (const std::string& controller : stored.controllers) {
-    std::string peer = PortBehind(controller, service == "master" ? kMasterPortOffset : 0);
+    std::string peer = WithPortOffset(controller, service == "master" ? kMasterPortOffset : 0);
     if (controller != stored.address && !absl::c_linear_search(peers, peer)) {
       peers.push_back(std::move(peer));
     }

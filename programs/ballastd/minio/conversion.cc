@@ -530,7 +530,7 @@ absl::Status MinioConversion::Judge(const s3::importer::ConversionResult& result
 
 void MinioConversion::OnProgress(const char* event, const std::string& text) {
   machines_.Poll().IgnoreError();  // whoever needs a machine waits for it
-  if (StopIsPending() || IsStopRequested() || !CheckMinioWasIdle(last_write_).ok())
+  if (IsStopSignalPending() || IsStopRequested() || !CheckMinioWasIdle(last_write_).ok())
     cancel_.Cancel();
   show_(text).IgnoreError();
   const SteadyTime now = RealClock().SteadyNow();

@@ -105,11 +105,9 @@ absl::StatusOr<std::string> RunPreparation(
     const absl::Duration took = RealClock().SteadyNow() - begin;
     versions += result.versions;
     bytes += result.bytes;
-    for (const std::string& note : result.notes)
-      LogWarning("ballastd.conversion_note", {{"what", note}});
+    LogEach("ballastd.conversion_note", result.notes);
     if (result.versions != 0 && number < kPreparationRoundsMax) continue;
-    for (const std::string& failure : result.failures)
-      LogWarning("ballastd.not_prepared", {{"what", failure}});
+    LogEach("ballastd.not_prepared", result.failures);
     return absl::StrCat(
         "prepared     copied ", versions, " versions (", FormatBytes(bytes), ")",
         result.failure_count == 0

@@ -2,10 +2,12 @@
 #include "programs/ballastd/process/health_metrics.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <string>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/strip.h"
 #include "admin/methods/buckets/webhooks.h"
@@ -81,37 +83,23 @@ JobResult HealthMetrics::Assess() {
   const SteadyTime begin = RealClock().SteadyNow();
   client::Redundancy redundancy = client::GetRedundancy(client_, &cancel_);
   if (redundancy.known) {
-    for (const v1::Finding& finding : s3::FindFailingEndpointJobs(client_, &cancel_)) {
-      redundancy.findings.push_back(finding);
-    }
-    for (const v1::Finding& finding : s3::FindPlaintextInEncryptedBuckets(client_, &cancel_)) {
-      redundancy.findings.push_back(finding);
-    }
-    if (const auto finding = s3::FindMissingSealingKeys(client_, &cancel_)) {
-      redundancy.findings.push_back(*finding);
-    }
-    if (const auto finding = s3::FindMasterKeyOnDisks(client_, &cancel_)) {
-      redundancy.findings.push_back(*finding);
-    }
-    for (v1::Finding& finding : s3::FindUnreadableRecords(client_, &cancel_)) {
-      redundancy.findings.push_back(std::move(finding));
-    }
-    for (v1::Finding& finding : s3::FindExpiryDelay(client_, &cancel_)) {
-      redundancy.findings.push_back(std::move(finding));
-    }
-    for (v1::Finding& finding : s3::FindUnconfirmedCopy(client_, &cancel_)) {
-      redundancy.findings.push_back(std::move(finding));
-    }
+    const auto add_all = [&redundancy](const auto& findings) {
+      absl::c_copy(findings, std::back_inserter(redundancy.findings));
+    };
+    const auto add = [&redundancy](const std::optional<v1::Finding>& finding) {
+      if (finding.has_value()) redundancy.findings.push_back(*finding);
+    };
+    add_all(s3::FindFailingEndpointJobs(client_, &cancel_));
+    add_all(s3::FindPlaintextInEncryptedBuckets(client_, &cancel_));
+    add(s3::FindMissingSealingKeys(client_, &cancel_));
+    add(s3::FindMasterKeyOnDisks(client_, &cancel_));
+    add_all(s3::FindUnreadableRecords(client_, &cancel_));
+    add_all(s3::FindExpiryDelay(client_, &cancel_));
+    add_all(s3::FindUnconfirmedCopy(client_, &cancel_));
     const client::CallControl brief{&cancel_, client::RetryLimits{.total = absl::Seconds(2)}};
-    for (v1::Finding& finding : admin::FindEventBacklogs(client_, brief)) {
-      redundancy.findings.push_back(std::move(finding));
-    }
-    if (const auto finding = client::FindUnwrappedSealingKey(client_, &cancel_)) {
-      redundancy.findings.push_back(*finding);
-    }
-    if (const auto advice = client::FindUncopiedSealingKey(client_, &cancel_)) {
-      redundancy.findings.push_back(*advice);
-    }
+    add_all(admin::FindEventBacklogs(client_, brief));
+    add(client::FindUnwrappedSealingKey(client_, &cancel_));
+    add(client::FindUncopiedSealingKey(client_, &cancel_));
   }
   const SteadyTime end = RealClock().SteadyNow();
   // Timeouts of members that are down take time too, and must not hide the recovery for long.

@@ -34,14 +34,6 @@ constexpr char kHostFilePrefix[] = "store-";
 constexpr absl::Duration kRequiredWriteTimeout = absl::Minutes(1);
 constexpr absl::Duration kOptionalWriteTimeout = absl::Seconds(5);
 
-// Files in /proc have no size. Empty if it cannot be read.
-std::string ReadSystemFile(const char* path) {
-  const std::ifstream file(path);
-  std::ostringstream text;
-  text << file.rdbuf();
-  return text.str();
-}
-
 mirror::MountTable ReadMounts() {
   return mirror::MountTable(ReadSystemFile("/proc/self/mountinfo"));
 }

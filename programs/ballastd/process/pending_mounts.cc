@@ -15,20 +15,12 @@
 namespace ballast::standalone {
 namespace {
 
-// Empty if it cannot be read.
-std::string ReadMountFile(const char* path) {
-  const std::ifstream file(path);
-  std::ostringstream text;
-  text << file.rdbuf();
-  return text.str();
-}
-
 std::vector<std::string> ReadEnabledMountUnits() {
   std::vector<std::string> units;
   glob_t found = {};
   if (glob("/etc/systemd/system/*.{wants,requires}/*.mount", GLOB_BRACE, nullptr, &found) == 0) {
     units.reserve(found.gl_pathc);
-    for (size_t i = 0; i < found.gl_pathc; ++i) units.push_back(ReadMountFile(found.gl_pathv[i]));
+    for (size_t i = 0; i < found.gl_pathc; ++i) units.push_back(ReadSystemFile(found.gl_pathv[i]));
   }
   globfree(&found);
   return units;
@@ -49,6 +41,13 @@ std::string ResolveMountPoint(const std::string& point, const mirror::MountTable
 
 }  // namespace
 
+std::string ReadSystemFile(const char* path) {
+  const std::ifstream file(path);
+  std::ostringstream text;
+  text << file.rdbuf();
+  return text.str();
+}
+
 std::vector<std::string> BootMountPoints(absl::string_view fstab,
                                          const std::vector<std::string>& units) {
   std::vector<std::string> points;
@@ -68,11 +67,11 @@ std::vector<std::string> BootMountPoints(absl::string_view fstab,
 
 std::string FindPendingMount(const std::string& path) {
   if (!HasServiceManager()) return "";
-  const mirror::MountTable mounts(ReadMountFile("/proc/self/mountinfo"));
+  const mirror::MountTable mounts(ReadSystemFile("/proc/self/mountinfo"));
   const std::string mounted = mounts.Locate(path).mount;
   if (mounted.empty()) return "";
   for (const std::string& given :
-       BootMountPoints(ReadMountFile("/etc/fstab"), ReadEnabledMountUnits())) {
+       BootMountPoints(ReadSystemFile("/etc/fstab"), ReadEnabledMountUnits())) {
     std::string point = ResolveMountPoint(given, mounts);
     if (mirror::IsWithin(path, point) && point.size() > mounted.size()) return point;
   }

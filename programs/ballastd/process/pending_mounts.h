@@ -12,6 +12,9 @@
 
 namespace ballast::standalone {
 
+// Files in /proc have no size. Empty if it cannot be read.
+std::string ReadSystemFile(const char* path);
+
 // The mount points of a boot: those in `fstab` without noauto, and those of `units`, which are the
 // contents of enabled mount units. Pure.
 std::vector<std::string> BootMountPoints(absl::string_view fstab,

@@ -4,15 +4,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/health/findings.h"
 #include "common/base/printable.h"
 #include "programs/ballastd/process/systemd.h"
 
 namespace ballast::standalone {
 namespace {
-
-std::string Counted(size_t count, absl::string_view what, absl::string_view whats) {
-  return absl::StrCat(count, " ", count == 1 ? what : whats);
-}
 
 // A shell command that configures the AWS tools and SDKs.
 std::string ClientSetup(const std::string& url, const std::string& region,
@@ -64,9 +61,9 @@ std::string DataLines(const Store& store, const client::Redundancy& redundancy) 
     absl::StrAppend(
         &text, "default      ",
         profile.coded() ? absl::StrCat(profile.ToString(), " erasure coding, and ") : "",
-        Counted(store.replicas(), "copy", "copies"),
+        client::Quantity(store.replicas(), "copy", "copies"),
         profile.coded() ? " of new small objects, on " : " of each object, on ",
-        Counted(store.disks(), "disk", "disks"),
+        client::Quantity(store.disks(), "disk", "disks"),
         store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n");
   }
   return text + WarningLines(redundancy);

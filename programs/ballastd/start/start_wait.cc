@@ -41,7 +41,7 @@ absl::Status Retry(absl::FunctionRef<absl::Duration(const absl::Status&)> time_l
     if (!IsRetryable(status)) return status;
     const absl::Duration left = time_left(status);
     if (left <= absl::ZeroDuration()) return status;
-    if (StopIsPending()) return absl::CancelledError("stopped");
+    if (IsStopSignalPending()) return absl::CancelledError("stopped");
     NotifyProgress(absl::StrCat("Waiting: ", status.message()));
     if (left == absl::InfiniteDuration() && pacer.Now() >= next_report) {
       LogWarning("ballastd.waits", {{"why", status.message()}});
@@ -52,8 +52,6 @@ absl::Status Retry(absl::FunctionRef<absl::Duration(const absl::Status&)> time_l
 }
 
 }  // namespace
-
-bool StopIsPending() { return IsStopSignalPending(); }
 
 void ExplainThreadShortage() {
   static const std::terminate_handler previous = std::set_terminate([] {
@@ -79,7 +77,7 @@ StartStopGuard::StartStopGuard()
         // The first look gives the start a chance to end in order. A failure has its own exit code.
         for (bool pending = false; !started_.WaitFor(absl::Seconds(1));) {
           if (pending && !IsStopRequested()) std::_Exit(0);
-          pending = StopIsPending();
+          pending = IsStopSignalPending();
           if (!pending) ExtendStartTimeout();
         }
       }) {}

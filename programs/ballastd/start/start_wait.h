@@ -23,9 +23,6 @@ namespace ballast::standalone {
 // Receives the reason why a start cannot continue yet. May be empty.
 using WaitObserver = std::function<void(absl::string_view reason)>;
 
-// True if a stop signal has arrived before the process waits for it.
-bool StopIsPending();
-
 // Repeats `attempt` while its failure is transient, before the process waits for stop signals.
 // Without a limit, it logs the failure now and then. CANCELLED: a stop signal is pending.
 absl::Status RetryFor(absl::Duration limit, absl::FunctionRef<absl::Status()> attempt);
