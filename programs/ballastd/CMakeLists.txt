@@ -25,7 +25,7 @@ if(BALLAST_GRPC)
       metadata/metadata_repair.cc
       minio/check.cc minio/configuration.cc minio/conversion.cc minio/host_options.cc minio/machines.cc
       minio/preparation.cc minio/root_access.cc minio/root_key.cc minio/settings.cc
-      process/health_metrics.cc process/host_memory.cc process/node_metrics.cc process/watchdogs.cc
+      process/health_metrics.cc process/host_memory.cc process/watchdogs.cc
       start/earlier_state.cc start/greeting.cc start/key_wrapping.cc start/migrations.cc start/start_record.cc
       start/start_settings.cc start/start_wait.cc
     DEPS ballastd_logic chunkserver_server importer master_server shardctl_server)

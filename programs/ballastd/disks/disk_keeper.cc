@@ -9,14 +9,15 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/maintenance_client.h"
 #include "common/base/log.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/optional_thread.h"
 #include "common/env/semaphore.h"
+#include "common/metrics/samples.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/cluster/nodes.h"
 #include "programs/ballastd/addresses.h"
-#include "programs/ballastd/process/node_metrics.h"
 #include "services/chunkserver/control/neighbors.h"
 #include "services/shardctl/port_probe.h"
 
@@ -31,6 +32,18 @@ constexpr uint32_t kFailedProbesMax = 6;    // three heartbeat intervals
 constexpr uint64_t kTicksPerWriteCheck = 10;
 // By then the copies of a stopped server no longer count, even at the longest heartbeat interval.
 constexpr uint64_t kTicksUntilDead = 240;
+
+// The disks of a ballastd, including those whose chunk server does not run and so reports nothing.
+void CollectNodeMetrics(const NodeStorage& storage, metrics::Samples& samples) {
+  int metadata_copies = 0;
+  for (const NodeDisk& disk : storage.disks) {
+    samples.Gauge("ballast_node_disk_up", "0 if the disk has failed or is missing.",
+                  disk.problem.empty(), {{"disk", PrintableText(disk.path)}});
+    metadata_copies += disk.metadata == NodeDisk::Metadata::kCurrent;
+  }
+  samples.Gauge("ballast_node_metadata_copies", "Disks of this node with current metadata.",
+                metadata_copies);
+}
 
 v1::ServerState StateOf(const v1::Registry& registry, const SurveyedDisk& disk) {
   const v1::RegisteredServer* const server = FindServer(registry, disk);

@@ -72,21 +72,14 @@ void Prefetch(const std::string& path, int depth) {
   for (const std::string& name : names) Prefetch(JoinPath(path, name), depth - 1);
 }
 
-// Brings the small files and the logs that a start reads into the page cache, on all disks at once. The
-// start takes the disks one after the other, and would add up their seeks. Changes nothing, and ignores errors.
-void PrefetchDisks(const std::vector<std::string>& disks) {
-  std::vector<std::thread> threads;
-  for (const std::string& disk : disks) {
-    const bool started = TryStartThread(threads, [&disk] {
-      Prefetch(JoinPath(disk, "mirror"), 0);
-      Prefetch(JoinPath(disk, "security"), 1);
-      Prefetch(JoinPath(disk, "chunkserver"), 1);
-      Prefetch(JoinPath(disk, "shardctl"), 3);
-      Prefetch(JoinPath(disk, "master"), 3);
-    });
-    if (!started) break;
-  }
-  for (std::thread& thread : threads) thread.join();
+// Brings the small files and the logs that a start reads into the page cache. The probes do so on all disks at
+// once; the start takes them one after the other, and would add up their seeks. Changes nothing, and ignores errors.
+void PrefetchDisk(const std::string& disk) {
+  Prefetch(JoinPath(disk, "mirror"), 0);
+  Prefetch(JoinPath(disk, "security"), 1);
+  Prefetch(JoinPath(disk, "chunkserver"), 1);
+  Prefetch(JoinPath(disk, "shardctl"), 3);
+  Prefetch(JoinPath(disk, "master"), 3);
 }
 
 // Waiting is counted in slices, so that a pause of the process does not count against a disk.
@@ -168,7 +161,7 @@ std::string DescribeWait(const std::vector<std::string>& directories) {
   TouchDisk(directory);
   TouchFile(JoinPath(directory, backup::kAddedDisksName));
   if (!hung_file.empty()) TouchFile(hung_file);
-  PrefetchDisks({directory});
+  PrefetchDisk(directory);
   _exit(0);
 }
 

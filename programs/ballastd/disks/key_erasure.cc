@@ -64,6 +64,13 @@ absl::Status EraseKeysAndBackups(FileSystem& fs, const std::string& disk) {
   return status;
 }
 
+namespace {
+
+constexpr char kRemovalRecordName[] = "removed.pem";
+constexpr uint64_t kRemovalRecordBytesMax = 64 << 10;
+
+// Erases the sealing keys and the backups. The credentials stay, which the cluster has revoked and by
+// which a later start knows that.
 absl::Status EraseKeysOfRemovedNode(FileSystem& fs, const std::string& disk) {
   absl::Status status = EraseEarlierKeys(fs, disk);
   const std::string directory = JoinPath(disk, security::kSecurityDirectoryName);
@@ -72,11 +79,6 @@ absl::Status EraseKeysOfRemovedNode(FileSystem& fs, const std::string& disk) {
   }
   return status;
 }
-
-namespace {
-
-constexpr char kRemovalRecordName[] = "removed.pem";
-constexpr uint64_t kRemovalRecordBytesMax = 64 << 10;
 
 void LogCompleteRemoval() {
   LogWarning("ballastd.removal_complete",

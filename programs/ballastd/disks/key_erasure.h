@@ -18,10 +18,6 @@ absl::Status EraseTree(FileSystem& fs, const std::string& path);
 // Erases the disk's keys, also those that a restore or a hold has moved aside, and its backups.
 absl::Status EraseKeysAndBackups(FileSystem& fs, const std::string& disk);
 
-// Erases the sealing keys and the backups. The credentials stay, which the cluster has revoked and by
-// which a later start knows that.
-absl::Status EraseKeysOfRemovedNode(FileSystem& fs, const std::string& disk);
-
 // Distinguishes a node whose removal has moved all its data from one that was locked out with it
 // (docs/internals/formats/security_directory.md). The Helm chart drops only a pod whose log has
 // the event ballastd.removal_complete.

@@ -182,10 +182,6 @@ absl::Status FormatMetadata(FileSystem& fs, const std::string& home, const std::
   return shardctl::Format(fs, shardctl).status();
 }
 
-absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey) {
-  return OpenMirror(fs, survey, /*accept_stale=*/false);
-}
-
 absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey,
                                                            bool accept_stale) {
   mirror::MirrorOptions options;

@@ -52,7 +52,6 @@ void ReportStaleCopies(const mirror::Mirror& mirror, NodeStorage& storage);
 absl::Status FormatMetadata(FileSystem& fs, const std::string& home, const std::string& address,
                             const security::StoredSecurity& joined);
 
-absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey);
 // `accept_stale` is that of MirrorOptions.
 absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey,
                                                            bool accept_stale);

@@ -47,7 +47,10 @@ namespace {
 // Exists only while the public endpoint does not serve.
 inline constexpr char kConversionKeyId[] = "ballastd-minio-conversion";
 
-absl::Status RemoveConversionKey(client::Client& client);
+absl::Status RemoveConversionKey(client::Client& client) {
+  const absl::Status removed = client::AccessKeys(client).Remove(kConversionKeyId);
+  return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
+}
 
 // Also creates that key. `options` are those of the public endpoint.
 absl::StatusOr<std::unique_ptr<s3::Endpoint>> StartConversionEndpoint(client::Client& client,
@@ -64,11 +67,6 @@ absl::StatusOr<std::unique_ptr<s3::Endpoint>> StartConversionEndpoint(client::Cl
                       .Create({.id = kConversionKeyId, .secret = "", .buckets = {}})
                       .status());
   return s3::Endpoint::Start(options, client);
-}
-
-absl::Status RemoveConversionKey(client::Client& client) {
-  const absl::Status removed = client::AccessKeys(client).Remove(kConversionKeyId);
-  return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
 }
 
 // As s3::importer::FollowRights, whose result goes to `notes`.

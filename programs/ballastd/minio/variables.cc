@@ -34,23 +34,8 @@ absl::string_view WithoutQuotes(absl::string_view value) {
   return quoted ? value.substr(1, value.size() - 2) : value;
 }
 
-absl::Status AboutVariable(absl::string_view name, const absl::Status& failure) {
-  return absl::InvalidArgumentError(absl::StrCat(name, ": ", failure.message()));
-}
-
-}  // namespace
-
-Variables ProcessMinioVariables() {
-  Variables variables;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    if (!absl::StartsWith(*entry, "MINIO_")) continue;
-    const std::pair<std::string, std::string> variable =
-        absl::StrSplit(*entry, absl::MaxSplits('=', 1));
-    variables.insert(variable);
-  }
-  return variables;
-}
-
+// The content of a MINIO_CONFIG_ENV_FILE: lines of NAME=VALUE, with an optional "export" and quotes around
+// the value, and comments. INVALID_ARGUMENT names the line and quotes nothing. Pure.
 absl::StatusOr<Variables> ParseVariableFile(absl::string_view text) {
   Variables variables;
   int number = 0;
@@ -65,6 +50,23 @@ absl::StatusOr<Variables> ParseVariableFile(absl::string_view text) {
       return absl::InvalidArgumentError(absl::StrCat("line ", number, " is not NAME=VALUE"));
     }
     variables[std::string(name)] = std::string(WithoutQuotes(line.substr(equals + 1)));
+  }
+  return variables;
+}
+
+absl::Status AboutVariable(absl::string_view name, const absl::Status& failure) {
+  return absl::InvalidArgumentError(absl::StrCat(name, ": ", failure.message()));
+}
+
+}  // namespace
+
+Variables ProcessMinioVariables() {
+  Variables variables;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    if (!absl::StartsWith(*entry, "MINIO_")) continue;
+    const std::pair<std::string, std::string> variable =
+        absl::StrSplit(*entry, absl::MaxSplits('=', 1));
+    variables.insert(variable);
   }
   return variables;
 }

@@ -17,10 +17,6 @@ using Variables = std::map<std::string, std::string>;
 // The variables of this process whose names begin with MINIO_.
 Variables ProcessMinioVariables();
 
-// The content of a MINIO_CONFIG_ENV_FILE: lines of NAME=VALUE, with an optional "export" and quotes around
-// the value, and comments. INVALID_ARGUMENT names the line and quotes nothing. Pure.
-absl::StatusOr<Variables> ParseVariableFile(absl::string_view text);
-
 // MinIO's variables, and which of them have had an effect, so that all others can be named as ignored.
 // An empty variable counts as none. No error quotes a value.
 class MinioVariables {

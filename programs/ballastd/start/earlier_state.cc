@@ -53,6 +53,21 @@ std::vector<std::string> WorkingPathsOf(const Store& store) {
   return paths;
 }
 
+// The part of RecordOldCopy that can be refused. Repeatable.
+absl::Status MarkLifecycleClock(client::Client& client) {
+  const client::Records records(client);
+  return client::RepeatOnConflict([&records]() -> absl::Status {
+    const auto record = records.Read(kLifecycleClockKey);
+    if (absl::IsNotFound(record.status()) || client::IsUnreadableRecord(record.status())) {
+      return absl::OkStatus();
+    }
+    RETURN_IF_ERROR(record.status());
+    const std::string marked = MarkedAsOldCopy(record->text);
+    if (marked == record->text) return absl::OkStatus();
+    return records.Store(kLifecycleClockKey, marked, record->generation).status();
+  });
+}
+
 absl::Status EndSessionsOf(Store& store) {
   RETURN_IF_ERROR(client::EndAllSessions(store.client(), /*is_copy=*/true));
   s3::runs_on_unrecorded_copy = false;
@@ -139,20 +154,6 @@ absl::Status RecordOldCopy(Store& store, const WaitObserver& observer) {
   }
   master::starts_on_old_copy = false;
   return absl::OkStatus();
-}
-
-absl::Status MarkLifecycleClock(client::Client& client) {
-  const client::Records records(client);
-  return client::RepeatOnConflict([&records]() -> absl::Status {
-    const auto record = records.Read(kLifecycleClockKey);
-    if (absl::IsNotFound(record.status()) || client::IsUnreadableRecord(record.status())) {
-      return absl::OkStatus();
-    }
-    RETURN_IF_ERROR(record.status());
-    const std::string marked = MarkedAsOldCopy(record->text);
-    if (marked == record->text) return absl::OkStatus();
-    return records.Store(kLifecycleClockKey, marked, record->generation).status();
-  });
 }
 
 }  // namespace ballast::standalone

@@ -41,7 +41,4 @@ bool DetectOldCopy(const Survey& survey, bool rolled_back);
 //   CANCELLED   a stop signal is pending
 absl::Status RecordOldCopy(Store& store, const WaitObserver& observer);
 
-// The part of that which can be refused. Repeatable.
-absl::Status MarkLifecycleClock(client::Client& client);
-
 }  // namespace ballast::standalone
