@@ -216,8 +216,7 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
         [](security::StoredSecurity& next) { next.formats_pending = false; }));
   }
   RETURN_IF_ERROR(run([&]() -> absl::Status {
-    const SettingFlags flags{options.replicas, options.erasure, options.compression};
-    ASSIGN_OR_RETURN(replicas_, ApplySettings(*client_, flags, replicas_at_first, notes_));
+    ASSIGN_OR_RETURN(replicas_, ApplySettings(*client_, options, replicas_at_first, notes_));
     if (!recovered_alone_) return absl::OkStatus();
     v1::UpdateSettingsRequest request;
     request.set_min_replicas(1);

@@ -103,11 +103,9 @@ class Store {
   void set_stop_deadline(SteadyTime deadline) { stop_deadline_ = deadline; }
 
   client::Client& client() { return *client_; }
-  // host:port of every shard controller.
-  const std::vector<std::string>& controllers() const { return controllers_; }
   // What `ballast --cluster` needs on this machine.
   std::string ClientAddresses() const;
-  // controllers(), with the own one first and at its loopback address.
+  // host:port of every shard controller, with the own one first and at its loopback address.
   std::vector<std::string> controllers_from_here() const;
   // True if the node was added to a cluster that existed.
   bool joined() const { return trust_->store().Get().shard_count != 0; }

@@ -122,7 +122,7 @@ absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
 // It is the controllers' leader that moves, because no request for an object waits for its successor.
 void Supervisor::SpreadLeaders(const GroupsView& groups,
                                const v1::GetMembersResponse& controllers) {
-  if (hand_over_ == nullptr || RealClock().SteadyNow() < next_hand_over_) return;
+  if (RealClock().SteadyNow() < next_hand_over_) return;
   for (const v1::GroupMember& member : ControllerSuccessors(groups, controllers)) {
     next_hand_over_ = RealClock().SteadyNow() + kHandOverPause;
     const auto status = CallServer<v1::GetControllerStatusResponse>(

@@ -52,9 +52,9 @@ class GroupDriver {
 class Supervisor {
  public:
   // `adapts_replicas`: the operator has not fixed the number of copies.
-  // `hand_over` transfers the leadership of this node's controller to another node; null: it never does.
+  // `hand_over` transfers the leadership of this node's controller to another node.
   Supervisor(client::Client& client, uint32_t own_node_id, bool adapts_replicas,
-             std::function<void(uint32_t)> hand_over = nullptr);
+             std::function<void(uint32_t)> hand_over);
 
   // Returns whether it changed anything, so that the next step should follow soon.
   absl::StatusOr<bool> Step(const std::string& own_address);

@@ -107,7 +107,7 @@ absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& co
     ASSIGN_OR_RETURN(known, controller.Watch(v1::WatchRequest()));
     return absl::OkStatus();
   };
-  RETURN_IF_ERROR(run ? run(prepare) : prepare());
+  RETURN_IF_ERROR(run(prepare));
   absl::ReleasableMutexLock lock(&mu_);
   cluster_ = cluster;
   survey_.cluster_id = cluster.id;
@@ -137,11 +137,10 @@ absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& co
     OnFailure(i, started);
   }
   if (!any_works) return first_failure;
-  const auto raise = [&] { return RaiseProtection(controller, known.registry()); };
   const bool has_new = absl::c_any_of(disks, [](const auto& one) { return one.server_id.empty(); });
   if (!has_new || cluster.reactivates || known.registry().servers().empty())
     return absl::OkStatus();
-  return run ? run(raise) : raise();
+  return run([&] { return RaiseProtection(controller, known.registry()); });
 }
 
 chunkserver::Options DiskKeeper::ServerOptions(size_t index, const std::string& path) const {

@@ -84,13 +84,12 @@ class DiskKeeper : public OwnChunkServers {
   ~DiskKeeper() override;
 
   // Formats new disks and starts the chunk servers. Fails if a required disk is missing, a port is
-  // taken or no disk works. `run`, if given, runs the calls to the controller, and may repeat them.
+  // taken or no disk works. `run` runs the calls to the controller, and may repeat them.
   absl::Status StartServers(const Cluster& cluster, ShardctlClient& controller,
-                            const StepRunner& run = nullptr);
+                            const StepRunner& run);
   // Brings the metadata to its disks, then keeps doing so in the background until StopMaintenance.
   // `each_round` runs on that thread, and may use the mirror's blocking methods.
-  void StartMaintenance(
-      client::Client& client, std::function<void()> each_round = [] {});
+  void StartMaintenance(client::Client& client, std::function<void()> each_round);
   void StopMaintenance();
   // After StopMaintenance. All servers refuse new calls together, so that no client fails over from
   // one to the next. Returns when the transfers in flight have ended, or at `deadline`.
@@ -146,7 +145,6 @@ class DiskKeeper : public OwnChunkServers {
   void RestartReturnedServers();
   std::map<std::string, ReturnWatch::Recognize> ListAwaitedDisks() const;
   void TakeBackReturnedDisks();
-  // In disk_keeper_metadata.cc; runs on `maintenance_`.
   absl::StatusOr<v1::AddDiskResponse> ReplaceMetadataDirectory(const mirror::Place& place);
 
   void OnFailure(size_t index, const absl::Status& status);

@@ -208,7 +208,7 @@ absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
   ASSIGN_OR_RETURN(const RecoveryPlan plan,
                    several() ? PlanRecovery(facts) : PlanRecoveryOfBoth(facts));
   if (plan.controller) RETURN_IF_ERROR(CheckIssuerIsKnown(stored, authorities));
-  if (before_change) before_change();
+  before_change();
   if (stored.has_certificate()) {
     RETURN_IF_ERROR(security.Update([&](security::StoredSecurity& next) {
       next.evict.insert(plan.evict.begin(), plan.evict.end());

@@ -32,6 +32,6 @@ struct Recovery {
 //   FAILED_PRECONDITION   this node holds no metadata, or a majority of the voters responds
 absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
                                      security::SecurityStore& security,
-                                     const std::function<void()>& before_change = nullptr);
+                                     const std::function<void()>& before_change);
 
 }  // namespace ballast::standalone

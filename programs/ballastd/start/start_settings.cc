@@ -44,7 +44,7 @@ absl::Status CheckCompressionFlag(const std::string& value) {
   return InvalidArgument("--compression must be on or off");
 }
 
-absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const SettingFlags& flags,
+absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const StoreOptions& flags,
                                        uint32_t replicas_at_first,
                                        std::vector<std::string>& notes) {
   ShardctlClient& controller = client.controller();

@@ -16,17 +16,10 @@
 
 namespace ballast::standalone {
 
-// As in StoreOptions.
-struct SettingFlags {
-  uint32_t replicas = 0;
-  std::string erasure;
-  std::string compression = "";
-};
-
 absl::Status CheckCompressionFlag(const std::string& value);
 
 // Stores what the flags say, and the defaults of a new store. Returns the number of copies that is set now.
-absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const SettingFlags& flags,
+absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const StoreOptions& flags,
                                        uint32_t replicas_at_first, std::vector<std::string>& notes);
 
 // What a start concludes from the security state on its disks.
