@@ -8,7 +8,6 @@
 #include <memory>
 #include <utility>
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
@@ -20,7 +19,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
-#include "common/cli/descriptors.h"
 #include "common/env/clock.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/server/server_call.h"

@@ -2,7 +2,6 @@
 #include "programs/ballastd/store.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -12,7 +11,6 @@
 #include "client/health/protection.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/clock.h"
 #include "common/raft/membership.h"
 #include "common/raft/storage/member_folder.h"
 #include "common/rpc/peers/patience.h"

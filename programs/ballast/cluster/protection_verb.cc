@@ -12,7 +12,6 @@
 #include "admin/message_json.h"
 #include "admin/request_checks.h"
 #include "client/health/findings.h"
-#include "client/health/protection.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/chunks/erasure_profile.h"

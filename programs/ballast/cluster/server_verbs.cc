@@ -2,7 +2,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -20,7 +19,6 @@
 #include "client/admin/disk_states.h"
 #include "client/admin/server_names.h"
 #include "client/health/findings.h"
-#include "client/public/cluster_status.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"

@@ -18,7 +18,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/objects/encryption_names.h"
 #include "programs/ballast/objects/object_path.h"
 #include "programs/ballast/output/json_output.h"
 #include "programs/ballast/output/progress_bar.h"

@@ -18,7 +18,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/chunks/erasure_profile.h"
-#include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/encryption_names.h"

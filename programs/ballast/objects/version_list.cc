@@ -4,9 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "absl/strings/str_cat.h"
 #include "client/object/versions.h"
-#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/objects/key.h"
 #include "programs/ballast/objects/object_path.h"

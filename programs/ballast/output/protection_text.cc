@@ -14,7 +14,6 @@
 #include "common/base/printable.h"
 #include "common/types/chunks/erasure_profile.h"
 #include "common/types/chunks/profile_choice.h"
-#include "common/types/error.h"
 #include "common/types/ids.h"
 #include "common/types/objects/buckets.h"
 #include "programs/ballast/output/text_output.h"

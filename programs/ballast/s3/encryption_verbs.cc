@@ -3,12 +3,12 @@
 #include <string>
 #include <vector>
 
+#include <set>
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
-#include "absl/strings/strip.h"
 #include "admin/message_json.h"
 #include "catalog/keys/envelope.h"
 #include "catalog/keys/key_ring.h"
@@ -23,8 +23,6 @@
 #include "programs/ballast/s3/verbs.h"
 #include "programs/ballast/verbs.h"
 #include "protos/admin_s3.pb.h"
-#include "replication/transfer/remote_store.h"
-#include <set>
 
 namespace ballast::s3 {
 namespace {

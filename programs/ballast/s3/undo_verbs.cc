@@ -4,7 +4,6 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -12,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "admin/message_json.h"
 #include "catalog/buckets/deleted_buckets.h"
@@ -23,7 +21,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/types/limits.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/s3/verbs.h"

@@ -16,7 +16,6 @@
 #include <filesystem>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/algorithm/container.h"

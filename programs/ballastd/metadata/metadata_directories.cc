@@ -19,7 +19,6 @@
 #include "common/security/security_directory.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
-#include "programs/ballastd/addresses.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/disks/key_erasure.h"
 #include "services/master/server.h"

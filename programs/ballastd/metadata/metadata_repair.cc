@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/health/cluster_nodes.h"
 #include "client/master/group_leader.h"
@@ -23,7 +22,6 @@
 #include "common/rpc/server/server_call.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error_texts.h"
-#include "programs/ballastd/addresses.h"
 #include "programs/ballastd/cluster/other_nodes.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/metadata/metadata_directories.h"

@@ -17,7 +17,6 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
-#include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
 #include "common/env/files/file_system.h"
 #include "common/rpc/server/own_address.h"

@@ -8,7 +8,6 @@
 #include "catalog/config/destinations.h"
 #include "catalog/identity/session_epoch.h"
 #include "catalog/records/records.h"
-#include "client/client.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock_sync.h"

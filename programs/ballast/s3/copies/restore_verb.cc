@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "catalog/documents/encryption_setting.h"
@@ -16,7 +15,6 @@
 #include "catalog/records/envelope.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/cli/text_file.h"
 #include "common/security/security_directory.h"
 #include "common/types/cluster/restore_record.h"
 #include "common/types/objects/buckets.h"
