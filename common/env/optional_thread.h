@@ -20,4 +20,13 @@ template <typename Work>
   }
 }
 
+// The same for a thread that nobody joins.
+template <typename Work>
+bool TryStartDetached(Work work) {
+  std::vector<std::thread> threads;
+  if (!TryStartThread(threads, std::move(work))) return false;
+  threads.front().detach();
+  return true;
+}
+
 }  // namespace ballast

@@ -516,10 +516,7 @@ void ReturnWatch::StartProbe(const std::string& path, const Recognize& recognize
     *outcome =
         recognize(fs, path) && RespondsToWrite(fs, path) ? Outcome::kReturned : Outcome::kAway;
   };
-  std::vector<std::thread> threads;
-  if (!TryStartThread(threads, probe)) return;
-  threads.front().detach();
-  disk.probe = outcome;
+  if (TryStartDetached(probe)) disk.probe = outcome;
 }
 
 }  // namespace ballast::standalone

@@ -124,9 +124,7 @@ grpc::ServerUnaryReactor* HoldKeeper::RenewHold(grpc::CallbackServerContext* con
   auto finish = [answer = std::move(answer), host = host_, id = request->hold_id()]() mutable {
     answer.Finish(MarkEnded(host, HoldName(id)));
   };
-  if (std::vector<std::thread> threads; TryStartThread(threads, std::move(finish))) {
-    threads.front().detach();
-  }
+  TryStartDetached(std::move(finish));
   return reactor;
 }
 

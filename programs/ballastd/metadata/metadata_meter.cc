@@ -83,11 +83,7 @@ void MetadataMeter::StartMeasuring(const std::string& directory) {
     reading->bytes = MeasureMetadataBytes(directory);
     reading->in_flight = false;
   };
-  if (std::vector<std::thread> threads; TryStartThread(threads, measure)) {
-    threads.front().detach();
-  } else {
-    reading->in_flight = false;
-  }
+  if (!TryStartDetached(measure)) reading->in_flight = false;
 }
 
 }  // namespace ballast::standalone

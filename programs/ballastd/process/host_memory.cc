@@ -100,11 +100,7 @@ class HostMemory::Writer {
       self->result_ = write();
       self->done_.Post();
     };
-    if (std::vector<std::thread> threads; TryStartThread(threads, work)) {
-      threads.front().detach();
-    } else {
-      work();
-    }
+    if (!TryStartDetached(work)) work();
     return self;
   }
 

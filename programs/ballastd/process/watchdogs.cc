@@ -153,14 +153,6 @@ namespace {
 
 constexpr absl::Duration kStopProbeInterval = absl::Seconds(3);
 
-template <typename Work>
-bool TryStartDetached(Work work) {
-  std::vector<std::thread> threads;
-  if (!TryStartThread(threads, std::move(work))) return false;
-  threads.front().detach();
-  return true;
-}
-
 bool RespondsInTime(const std::string& directory) {
   const auto done = std::make_shared<Semaphore>();
   const bool started = TryStartDetached([done, directory] {

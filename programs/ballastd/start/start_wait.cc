@@ -171,15 +171,12 @@ StartWatchdog::~StartWatchdog() {
 // Null without a thread.
 std::shared_ptr<StartWatchdog::Job> StartWatchdog::StartJob(std::function<absl::Status()> work) {
   auto job = std::make_shared<Job>();
-  std::vector<std::thread> threads;
-  const bool started = TryStartThread(threads, [job, work = std::move(work)] {
+  const bool started = TryStartDetached([job, work = std::move(work)] {
     job->thread = static_cast<pid_t>(syscall(SYS_gettid));
     job->result = work();
     job->done = true;
   });
-  if (!started) return nullptr;
-  threads.front().detach();
-  return job;
+  return started ? job : nullptr;
 }
 
 void StartWatchdog::Run() {
