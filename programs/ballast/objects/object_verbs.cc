@@ -72,12 +72,9 @@ absl::Status RunPut(Command& command) {
   const CliOptions& options = command.options;
   RETURN_IF_ERROR(CheckInsideBucket(command, options.recursive ? options.key + "/" : options.key));
   if (options.recursive) return PutFolder(command);
-  std::unique_ptr<Source> source;
-  if (options.file == "-") {
-    ASSIGN_OR_RETURN(source, MakeDescriptorSource(STDIN_FILENO, "standard input"));
-  } else {
-    ASSIGN_OR_RETURN(source, OpenFileSource(options.file));
-  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<Source> source,
+                   options.file == "-" ? MakeDescriptorSource(STDIN_FILENO, "standard input")
+                                       : OpenFileSource(options.file));
   PutOptions put = PutOptionsOf(command);
   absl::Duration took;
   ASSIGN_OR_RETURN(const PutResult result, Transfer(command, options.key, true, put, &took, [&] {

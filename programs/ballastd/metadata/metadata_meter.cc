@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include <set>
-#include <thread>
 #include <utility>
 #include <vector>
 

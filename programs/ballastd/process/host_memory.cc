@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <cstdlib>
-#include <thread>
 #include <utility>
 
 #include "absl/algorithm/container.h"
