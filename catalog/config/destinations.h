@@ -61,7 +61,6 @@ class Destinations {
   // With its secret, but only to edit the record, or to ask the destination without changing it.
   absl::StatusOr<Destination> Unseal(const std::string& name) { return Read(name, true); }
   absl::Status Remove(const std::string& name) { return records_.Remove(name); }
-  absl::Status SealAll() { return records_.SealAll(); }
 
  private:
   absl::StatusOr<Destination> Read(const std::string& name, bool with_secret);

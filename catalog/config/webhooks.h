@@ -48,7 +48,6 @@ class Webhooks {
   absl::StatusOr<Webhook> Describe(const std::string& name) { return Read(name, false); }
   absl::StatusOr<Webhook> Open(const std::string& name) { return Read(name, true); }
   absl::Status Remove(const std::string& name) { return records_.Remove(name); }
-  absl::Status SealAll() { return records_.SealAll(); }
 
  private:
   absl::StatusOr<Webhook> Read(const std::string& name, bool with_secrets);

@@ -41,7 +41,6 @@ inline constexpr char kChecksumPrefix[] = "x-amz-checksum-";
 inline constexpr char kChecksumAlgorithmName[] = "x-amz-checksum-algorithm";  // of an upload
 inline constexpr char kChecksumTypeName[] = "x-amz-checksum-type";
 // Further entries that the endpoint keeps for itself. A copy does not inherit them.
-inline constexpr char kInternalPrefix[] = "x-ballast-";
 inline constexpr char kStorageClassName[] = "x-ballast-storage-class";  // absent for STANDARD
 // Those of an encrypted object (docs/internals/formats/encrypted_object.md). Every one has the first.
 inline constexpr const char* kEncryptionName = kEncryptionEntry;

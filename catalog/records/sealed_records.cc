@@ -75,8 +75,6 @@ absl::Status SealedRecords::Remove(const std::string& name) {
   return Explain(name, client::Records(client_).Remove(ObjectKey(name)));
 }
 
-absl::Status SealedRecords::SealAll() { return client::ResealRecords(client_, kind_.prefix); }
-
 absl::StatusOr<SealedRecord> SealedRecords::Read(const std::string& name, bool with_secrets) {
   const auto got = client::Records(client_).Read(ObjectKey(name));
   if (client::IsUnreadableRecord(got.status())) return absl::DataLossError(got.status().message());
@@ -109,7 +107,6 @@ absl::StatusOr<SealedRecord> SealedRecords::Read(const std::string& name, bool w
                                      : "needs a sealing key that this store does not have");
     }
     secrets = std::move(opened->plain);
-    record.sealed_with = std::move(opened->key);
   }
   record.secrets = std::move(secrets);
   return record;

@@ -20,7 +20,6 @@ struct SealedRecord {
   std::map<std::string, std::string> fields;  // may be shown
   std::string secrets = "";                   // not empty, unless it was read without them
   uint64_t generation = 0;                    // set when it is read
-  std::string sealed_with = "";  // likewise, with the secrets; empty: they are in plain text
 };
 
 // Named records with secrets, one small JSON object each. If the cluster has a sealing key, the secrets are
@@ -49,8 +48,6 @@ class SealedRecords {
   absl::StatusOr<std::vector<std::string>> Names();
   absl::StatusOr<SealedRecord> Read(const std::string& name, bool with_secrets);
   absl::Status Remove(const std::string& name);
-  // Encrypts all secrets with the current sealing key, if there is one. Skips records that cannot be read.
-  absl::Status SealAll();
 
  private:
   std::string ObjectKey(const std::string& name) const;

@@ -150,11 +150,10 @@ bool EndsResealing(const absl::Status& status) {
           absl::IsCancelled(status));
 }
 
-absl::Status ResealRecords(Client& client, absl::string_view prefix) {
+absl::Status ResealRecords(Client& client) {
   absl::Status first;
   for (const RecordKind& kind : RecordKinds()) {
-    if (kind.secrets == RecordKind::Secrets::kNone || (!prefix.empty() && prefix != kind.prefix()))
-      continue;
+    if (kind.secrets == RecordKind::Secrets::kNone) continue;
     const absl::Status status = ResealKind(client, kind);
     if (EndsResealing(status)) RETURN_IF_ERROR(status);
     first.Update(status);

@@ -37,10 +37,10 @@ absl::StatusOr<uint64_t> PutRecord(Client& client, const std::string& key, const
 // NOT_SUPPORTED_YET unless all groups of masters have reached `level`.
 absl::Status CheckRecordLevel(Client& client, FeatureLevel level, Cancellation* cancel = nullptr);
 
-// Encrypts the secrets of all kinds of records, or of the kind with `prefix`, with the current sealing key, if there
+// Encrypts the secrets of all kinds of records with the current sealing key, if there
 // is one. Skips those that are lost. The error of any other record, which still needs its key, is returned
 // after the others are done.
-absl::Status ResealRecords(Client& client, absl::string_view prefix = "");
+absl::Status ResealRecords(Client& client);
 
 // Whether the error concerns the store rather than one record, so that the others would fail too.
 bool EndsResealing(const absl::Status& status);

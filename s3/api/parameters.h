@@ -56,14 +56,7 @@ inline constexpr Parameter kChecksumMode{"x-amz-checksum-mode", kHeader};
 
 // What is stored with an object.
 inline constexpr Parameter kCacheControl{"cache-control", kHeader, kList};
-inline constexpr Parameter kContentDisposition{"content-disposition", kHeader};
-inline constexpr Parameter kContentEncoding{"content-encoding", kHeader, kList};
-inline constexpr Parameter kContentLanguage{"content-language", kHeader, kList};
-inline constexpr Parameter kContentType{"content-type", kHeader};
-inline constexpr Parameter kExpires{"expires", kHeader};
-inline constexpr Parameter kUserMetadata{"x-amz-meta-", kHeader, kList};
 inline constexpr Parameter kTagging{"x-amz-tagging", kHeader};
-inline constexpr Parameter kRedirectLocation{"x-amz-website-redirect-location", kHeader};
 inline constexpr Parameter kStorageClass{
     "x-amz-storage-class", kHeader, kChoice,
     "STANDARD REDUCED_REDUNDANCY STANDARD_IA ONEZONE_IA INTELLIGENT_TIERING GLACIER GLACIER_IR "
@@ -90,8 +83,6 @@ inline constexpr Parameter kBucketLockToken{"x-amz-bucket-object-lock-token", kH
 // Ballast's own: the modification time of an imported version or marker, in Unix milliseconds.
 inline constexpr Parameter kImportedTime{"x-amz-ballast-modified-ms", kHeader, kNumber};
 inline constexpr Parameter kImportedId{"x-amz-version-id", kHeader, kText};
-// Stored with an imported version: its time and ETag in the source.
-inline constexpr Parameter kImportOrigin{"x-amz-ballast-origin", kHeader};
 
 // Whether a bucket's policy applies to anonymous requests only, as in MinIO. Without it, that stays as it is.
 inline constexpr Parameter kPolicyScope{"x-amz-ballast-policy-scope", kHeader, kChoice,

@@ -172,12 +172,6 @@ absl::Status AuthorizeLogin(absl::string_view action, const iam::Principal& subj
   return decision.forbidden() ? DenialOf(subject, decision) : absl::OkStatus();
 }
 
-absl::Status AssumeRoleWithWebIdentity(const Query& given, absl::Time now, Rights& rights,
-                                       iam::Principal& principal, std::string& detail,
-                                       Response& response) {
-  return AssumeRoleWithWebIdentity(Request(), given, now, rights, principal, detail, response);
-}
-
 absl::Status AssumeRoleWithWebIdentity(const Request& request, const Query& given, absl::Time now,
                                        Rights& rights, iam::Principal& principal,
                                        std::string& detail, Response& response) {

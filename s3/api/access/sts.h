@@ -23,10 +23,7 @@ bool IsStsRequest(const Request& request, const Query& query);
 // Takes its parameters from Call::sts_parameters.
 absl::Status AssumeRole(Call& call);
 // Needs no signature. Sets `principal`, and `detail` for the audit log, once the token has been verified.
-absl::Status AssumeRoleWithWebIdentity(const Query& given, absl::Time now, Rights& rights,
-                                       iam::Principal& principal, std::string& detail,
-                                       Response& response);
-// The same with the request, for the conditions of a Deny.
+// `request` is for the conditions of a Deny.
 absl::Status AssumeRoleWithWebIdentity(const Request& request, const Query& given, absl::Time now,
                                        Rights& rights, iam::Principal& principal,
                                        std::string& detail, Response& response);

@@ -126,7 +126,6 @@ absl::StatusOr<StoredProvider> ProviderStore::Read(const std::string& name) {
   if (sealed) {
     ASSIGN_OR_RETURN(const auto opened, keys_.Open(RecordKey(name), secrets));
     secrets = opened.has_value() ? opened->plain : "";
-    if (opened.has_value()) stored.sealed_with = opened->key;
   }
   if (secrets.size() >= kSessionSecretBytes) {
     stored.session_secret = secrets.substr(0, kSessionSecretBytes);
@@ -229,7 +228,5 @@ absl::StatusOr<uint64_t> ProviderStore::Remove(const std::string& name) {
   if (!status.ok() && users == 0) return NoSuchProvider(name);
   return users;
 }
-
-absl::Status ProviderStore::SealAll() { return client::ResealRecords(client_, RecordKey("")); }
 
 }  // namespace ballast::s3::oidc

@@ -27,7 +27,6 @@ struct StoredProvider {
   // Empty, like the client secret, if the record cannot be decrypted.
   std::string session_secret = "";
   std::set<std::string> nodes = {};  // whose variables describe it; empty: a command added it
-  std::string sealed_with = "";      // empty: the secrets are in plain text, or cannot be decrypted
   uint64_t generation = 0;
 };
 
@@ -54,9 +53,6 @@ class ProviderStore {
   // Records that they do not, and returns whether that removed the provider. Its users stay, without rights,
   // for a provider with the same name, URL and client id.
   absl::StatusOr<bool> Withdraw(const std::string& name, const std::string& node);
-
-  // Encrypts the secrets that were stored in plain text or with a previous key, if the cluster has a sealing key.
-  absl::Status SealAll();
 
  private:
   // `admit` sees the present record, whose generation is 0 if there is none, and may change its nodes.
