@@ -230,11 +230,8 @@ bool IsMetricsRequest(const Request& request) {
          !absl::StrContains(request.target, "Signature=");
 }
 
-HealthChecks::HealthChecks(client::Client& client) : client_(client) {
+HealthChecks::HealthChecks(client::Client& client, uint32_t node_id) : client_(client) {
   last_.min_replicas = MinReplicas(kProbeTimeout).value_or(0);
-}
-
-HealthChecks::HealthChecks(client::Client& client, uint32_t node_id) : HealthChecks(client) {
   if (node_id != 0) stop_checks_ = std::make_unique<StopChecks>(client, node_id);
 }
 

@@ -34,7 +34,6 @@ bool IsMetricsRequest(const Request& request);
 // one probe of the cluster per second. Thread-safe. `client` outlives it.
 class HealthChecks {
  public:
-  explicit HealthChecks(client::Client& client);
   // `node_id`: as in EndpointOptions.
   HealthChecks(client::Client& client, uint32_t node_id);
   ~HealthChecks();

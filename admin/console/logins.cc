@@ -288,7 +288,8 @@ absl::StatusOr<oidc::Identity> AdmitSubject(const Request& request, const oidc::
     ASSIGN_OR_RETURN(const iam::Principal principal,
                      rights.IdentifySubject(provider.name, identity));
     admitted = oidc::KeepKnownNames(provider, principal, identity);
-    admitted.Update(AuthorizeWebIdentity(principal, request, RealClock().WallNow()));
+    admitted.Update(
+        AuthorizeLogin(kAssumeRoleWithWebIdentity, principal, request, RealClock().WallNow()));
   }
   RETURN_IF_ERROR(
       accounts.Update(provider.name, identity,

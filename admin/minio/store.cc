@@ -16,6 +16,7 @@
 #include "admin/minio/json_fields.h"
 #include "catalog/protocol/uri_coding.h"
 #include "client/admin/disk_states.h"
+#include "common/base/ip_network.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -307,7 +308,7 @@ Value TraceEntry(const Exchange& exchange, const api::TraceResponse& line) {
                      {"proto", "HTTP/1.1"},
                      {"method", line.method()},
                      {"path", path},
-                     {"client", s3::HostOfPeer(line.peer())}};
+                     {"client", std::string(HostOfAddress(line.peer()))}};
   http["request"]["headers"]["User-Agent"].push_back(PrintableText(line.user_agent()));
   http["response"] = {{"time", line.time()}, {"statuscode", line.status()}};
   http["response"]["headers"]["X-Amz-Request-Id"].push_back(line.id());

@@ -218,8 +218,7 @@ absl::StatusOr<std::vector<DeletedBucket>> DeletedBuckets::Find(const std::strin
 }
 
 absl::StatusOr<std::vector<std::string>> DeletedBuckets::ListNames() {
-  ASSIGN_OR_RETURN(const auto records, DeletedRecords(client_).ReadAll(
-                                           [](const v1::ObjectInfo&) { return true; }, cancel_));
+  ASSIGN_OR_RETURN(const auto records, DeletedRecords(client_).ReadAll(cancel_));
   std::vector<std::string> names;
   for (const auto& [name, record] : records) {
     if (record.unreadable.ok()) names.push_back(name);

@@ -161,8 +161,7 @@ absl::Status StoreSourceReport(client::Client& client, SourceReport report) {
 absl::StatusOr<std::vector<SourceReport>> ReadSourceReports(client::Client& client,
                                                             client::Cancellation* cancel) {
   ASSIGN_OR_RETURN(const auto records,
-                   client::Records(client, kCopySourceDirectory)
-                       .ReadAll([](const v1::ObjectInfo&) { return true; }, cancel));
+                   client::Records(client, kCopySourceDirectory).ReadAll(cancel));
   std::vector<SourceReport> reports;
   for (const auto& [name, record] : records) {
     absl::StatusOr<SourceReport> report = DecodeSourceReport(record.text);

@@ -229,8 +229,6 @@ Expiry UploadExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key
                   [&](const LifecycleRule& rule) { return rule.UploadExpiry(key, begun_unix_ms); });
 }
 
-absl::Status CheckLifecycle(pugi::xml_node rules) { return CheckLifecycle(rules, ""); }
-
 absl::Status CheckLifecycle(pugi::xml_node rules, absl::string_view stored) {
   pugi::xml_document document;
   const pugi::xml_node stored_rules =

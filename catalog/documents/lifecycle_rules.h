@@ -59,10 +59,9 @@ Expiry UploadExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key
 
 // OK if the rules are valid and each enabled one can be carried out as written.
 // MalformedXML, InvalidArgument, InvalidRequest, NotImplemented.
-absl::Status CheckLifecycle(pugi::xml_node rules);
-// The same for rules that replace `stored`. Clients send back the rules that they do not change, so
+// They replace `stored`. Clients send back the rules that they do not change, so
 // a NoncurrentVersionTransition is accepted in a rule that already has one.
-absl::Status CheckLifecycle(pugi::xml_node rules, absl::string_view stored);
+absl::Status CheckLifecycle(pugi::xml_node rules, absl::string_view stored = "");
 
 // The rules that are in force. Pure.
 std::vector<LifecycleRule> ParseLifecycle(absl::string_view rules);

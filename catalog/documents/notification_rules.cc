@@ -194,8 +194,6 @@ absl::string_view EventName(v1::EventType type) {
   return "";
 }
 
-std::string WebhookArn(absl::string_view name) { return EventTargetArn(name); }
-
 namespace {
 
 using KindAndId = std::pair<absl::string_view, absl::string_view>;

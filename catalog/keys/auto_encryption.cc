@@ -99,10 +99,6 @@ absl::Status ApplyAutoEncryption(client::Client& client, Bucket& bucket) {
   return absl::OkStatus();
 }
 
-absl::Status EnableAutoEncryption(client::Client& client, const std::string& key_file) {
-  return EnableAutoEncryption(client, KeyFiles(key_file, ""));
-}
-
 absl::Status EnableAutoEncryption(client::Client& client, const KeyFiles& files) {
   ASSIGN_OR_RETURN(const AutoMode mode, ReadAutoMode(client));
   if (mode != AutoMode::kKms) RETURN_IF_ERROR(StoreAutoMode(client, files, mode == AutoMode::kS3));

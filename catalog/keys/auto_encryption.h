@@ -29,7 +29,6 @@ absl::Status ApplyAutoEncryption(client::Client& client, Bucket& bucket);
 // Fails as KeyRingStore, and changes nothing, if the rule is off and there is no master key.
 // The default is SSE-KMS if `files` or Vault has a named key, and else SSE-S3.
 absl::Status EnableAutoEncryption(client::Client& client, const KeyFiles& files);
-absl::Status EnableAutoEncryption(client::Client& client, const std::string& key_file);
 // Buckets keep their defaults. Idempotent.
 absl::Status DisableAutoEncryption(client::Client& client);
 

@@ -138,8 +138,6 @@ const EVP_MAC_CTX* HmacPrototype() {
 
 }  // namespace
 
-std::string RandomBytes(size_t count) { return security::RandomBytes(count); }
-
 Key Key::Random() {
   Key key;
   CHECK(RAND_bytes(Out(key.bytes_.data()), kKeyBytes) == 1);
@@ -181,7 +179,7 @@ void Gcm::Begin(uint64_t index) {
 }
 
 std::string Wrap(const Key& key, absl::string_view purpose, absl::string_view plain) {
-  std::string wrapped = RandomBytes(kSaltBytes);
+  std::string wrapped = security::RandomBytes(kSaltBytes);
   Gcm gcm(Gcm::Direction::kEncrypt);
   gcm.SetKey(key.Derive(purpose, wrapped));
   gcm.Begin(0);

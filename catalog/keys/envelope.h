@@ -20,8 +20,6 @@ inline constexpr size_t kKeyBytes = 32;
 inline constexpr size_t kSaltBytes = 16;
 inline constexpr size_t kTagBytes = 16;
 
-std::string RandomBytes(size_t count);
-
 // A 256-bit secret. It cannot be printed or logged by accident, and is wiped when it is destroyed.
 class Key {
  public:

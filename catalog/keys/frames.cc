@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/security/crypto.h"
 #include "common/types/limits.h"
 
 namespace ballast::s3::crypto {
@@ -29,7 +30,7 @@ absl::Status DamagedFrame(uint64_t position) {
 
 std::string NewFrameHeader(uint32_t part_number) {
   CHECK(part_number <= UINT16_MAX);
-  std::string header = RandomBytes(kFrameHeaderBytes);
+  std::string header = security::RandomBytes(kFrameHeaderBytes);
   header[0] = static_cast<char>(part_number >> 8);
   header[1] = static_cast<char>(part_number);
   return header;

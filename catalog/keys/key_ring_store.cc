@@ -144,8 +144,6 @@ absl::StatusOr<crypto::Key> KeyRingStore::FindKey(const std::string& id) {
   return absl::DataLossError(absl::StrCat("the object's key ", id, " is not in ", kKeyRingObject));
 }
 
-absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe() { return Describe(nullptr); }
-
 absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe(client::Cancellation* cancel) {
   ASSIGN_OR_RETURN(const Record record, Load(cancel));
   if (record.generation == 0) return std::nullopt;
@@ -362,8 +360,7 @@ absl::Status KmsKeyExists(const std::string& name) {
 
 absl::StatusOr<std::map<std::string, absl::StatusOr<KmsRecord>>> ReadKmsRecords(
     client::Client& client, client::Cancellation* cancel) {
-  const auto all = [](const v1::ObjectInfo&) { return true; };
-  ASSIGN_OR_RETURN(const auto stored, KmsRecords(client).ReadAll(all, cancel));
+  ASSIGN_OR_RETURN(const auto stored, KmsRecords(client).ReadAll(cancel));
   std::map<std::string, absl::StatusOr<KmsRecord>> records;
   for (const auto& [name, one] : stored) {
     records[name] = one.unreadable.ok() ? ParseKmsRecord(name, one.text) : one.unreadable;

@@ -139,8 +139,8 @@ class KeyRingStore {
   absl::StatusOr<crypto::Key> FindKey(const std::string& id);
 
   // The record, without opening it; absent before the first use of SSE-S3.
-  absl::StatusOr<std::optional<crypto::WrappedRing>> Describe();
-  absl::StatusOr<std::optional<crypto::WrappedRing>> Describe(client::Cancellation* cancel);
+  absl::StatusOr<std::optional<crypto::WrappedRing>> Describe(
+      client::Cancellation* cancel = nullptr);
   struct SealingKeyUse {
     bool wraps_ring = false;
     std::string former = "";  // otherwise the id of one that did, and that the cluster still has

@@ -11,10 +11,6 @@
 
 namespace ballast::s3 {
 
-absl::StatusOr<std::string> ReadAll(BodyReader& reader, size_t bytes_max) {
-  return ReadAll(reader, bytes_max, 0);
-}
-
 absl::StatusOr<std::string> ReadAll(BodyReader& reader, size_t bytes_max, size_t bytes_expected) {
   std::string all;
   all.reserve(std::min(bytes_expected, bytes_max) + KiB(16));

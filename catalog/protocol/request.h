@@ -36,9 +36,9 @@ class BufferedReader : public BodyReader {
 };
 
 // All of `reader`; kEntityTooLarge if that is more than `bytes_max`: for bodies that are parsed.
-absl::StatusOr<std::string> ReadAll(BodyReader& reader, size_t bytes_max);
-// The same without the copies of a growing string, if it has `bytes_expected`.
-absl::StatusOr<std::string> ReadAll(BodyReader& reader, size_t bytes_max, size_t bytes_expected);
+// `bytes_expected` saves the copies of a growing string.
+absl::StatusOr<std::string> ReadAll(BodyReader& reader, size_t bytes_max,
+                                    size_t bytes_expected = 0);
 
 // The next line without its CR LF; it may have a bare LF within. kInvalidRequest if it is longer
 // than `bytes_max`, kIncompleteBody if the reader ends within it.

@@ -96,11 +96,6 @@ absl::StatusOr<Records::Record> Records::Read(absl::string_view name, Cancellati
 }
 
 absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
-    absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted) const {
-  return ReadAll(wanted, nullptr);
-}
-
-absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
     absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel) const {
   std::map<std::string, Record> records;
   RETURN_IF_ERROR(ForEach(wanted, cancel, [&records](const std::string& name, Record&& record) {
@@ -166,8 +161,9 @@ absl::Status Records::Scan(ListOptions range, absl::FunctionRef<bool(const v1::O
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll() const {
-  return ReadAll([](const v1::ObjectInfo&) { return true; });
+absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
+    Cancellation* cancel) const {
+  return ReadAll([](const v1::ObjectInfo&) { return true; }, cancel);
 }
 
 absl::Status Records::Write(absl::string_view name, const nlohmann::json& record,

@@ -51,10 +51,8 @@ class Records {
   absl::StatusOr<Record> Read(absl::string_view name, Cancellation* cancel = nullptr) const;
   // Reads those that `wanted` selects by their attributes.
   absl::StatusOr<std::map<std::string, Record>> ReadAll(
-      absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted) const;
-  absl::StatusOr<std::map<std::string, Record>> ReadAll(
-      absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel) const;
-  absl::StatusOr<std::map<std::string, Record>> ReadAll() const;
+      absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel = nullptr) const;
+  absl::StatusOr<std::map<std::string, Record>> ReadAll(Cancellation* cancel = nullptr) const;
   // As ReadAll, in the order of the names, with one batch in memory at a time.
   absl::Status ForEach(absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted, Cancellation* cancel,
                        absl::FunctionRef<void(const std::string& name, Record&&)> visit) const;

@@ -93,12 +93,6 @@ absl::Status SendXml(Call& call, const std::string& text, int status) {
   return call.response.Send(status, text);
 }
 
-absl::Status SendSetting(Call& call, BucketSetting setting, const ErrorCode& missing) {
-  const std::string& text = call.bucket.*setting;
-  return text.empty() ? MakeError(missing, "the bucket has no such configuration")
-                      : SendXml(call, text);
-}
-
 absl::Status StoreSetting(Call& call, BucketSetting setting, const std::string& text) {
   return call.buckets.TryChange(call.name.bucket, [&](Bucket& bucket) {
     RETURN_IF_ERROR(CheckEdited(call, bucket));

@@ -38,8 +38,6 @@ absl::Status CreateUpload(Call& call);
 absl::Status PutPart(Call& call);
 absl::Status AbortUpload(Call& call);
 absl::Status ListParts(Call& call);
-
-// multipart_complete.cc
 absl::Status CompleteUpload(Call& call);
 
 // bucket.cc
@@ -47,25 +45,18 @@ absl::Status CreateBucket(Call& call);
 absl::Status DeleteBucket(Call& call);
 absl::Status HeadBucket(Call& call);
 absl::Status GetBucketLocation(Call& call);
-absl::Status GetBucketCors(Call& call);
-absl::Status PutBucketCors(Call& call);
 absl::Status DeleteBucketCors(Call& call);
 absl::Status GetBucketLifecycle(Call& call);
 absl::Status PutBucketLifecycle(Call& call);
 absl::Status DeleteBucketLifecycle(Call& call);
-absl::Status GetBucketWebsite(Call& call);
-absl::Status PutBucketWebsite(Call& call);
-absl::Status DeleteBucketWebsite(Call& call);
 
-// tagging.cc
+// versions.cc
 absl::Status GetObjectTagging(Call& call);
 absl::Status PutObjectTagging(Call& call);
 absl::Status DeleteObjectTagging(Call& call);
-absl::Status GetBucketTagging(Call& call);
 absl::Status PutBucketTagging(Call& call);
-absl::Status DeleteBucketTagging(Call& call);
 
-// versioning.cc
+// bucket.cc
 absl::Status GetBucketVersioning(Call& call);
 absl::Status PutBucketVersioning(Call& call);
 absl::Status GetObjectLockConfiguration(Call& call);
@@ -76,9 +67,7 @@ absl::Status GetObjectLegalHold(Call& call);
 absl::Status PutObjectLegalHold(Call& call);
 
 // encryption.cc
-absl::Status GetBucketEncryption(Call& call);
 absl::Status PutBucketEncryption(Call& call);
-absl::Status DeleteBucketEncryption(Call& call);
 
 // access.cc
 absl::Status GetObjectAcl(Call& call);
@@ -92,7 +81,6 @@ absl::Status GetBucketPolicyStatus(Call& call);
 absl::Status GetOwnershipControls(Call& call);
 absl::Status PutOwnershipControls(Call& call);
 absl::Status DeleteOwnershipControls(Call& call);
-absl::Status GetPublicAccessBlock(Call& call);
 absl::Status PutPublicAccessBlock(Call& call);
 absl::Status DeletePublicAccessBlock(Call& call);
 

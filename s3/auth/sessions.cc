@@ -28,7 +28,7 @@ absl::Status InvalidSessionToken() {
 }  // namespace
 
 bool IsLoginKey(absl::string_view access_key_id) {
-  return absl::StartsWith(access_key_id, kConsoleKeyPrefix) ||
+  return absl::StartsWith(access_key_id, kConsoleLoginKeyPrefix) ||
          absl::StartsWith(access_key_id, kLdapSessionKeyPrefix);
 }
 

@@ -22,7 +22,6 @@ inline constexpr uint64_t kSessionSecondsMax = 7 * 24 * 3600;
 // No access key's id starts with this.
 inline constexpr absl::string_view kProviderParent = "openid:";
 inline constexpr uint64_t kLdapSessionSecondsMax = 365 * 24 * 3600;
-inline constexpr absl::string_view kConsoleKeyPrefix = kConsoleLoginKeyPrefix;
 
 // Whether the store made this key for logins, so that nobody knows its secret.
 bool IsLoginKey(absl::string_view access_key_id);

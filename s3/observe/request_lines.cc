@@ -128,8 +128,6 @@ std::string MinioOperationName(absl::string_view operation) {
   return std::string(operation);
 }
 
-std::string HostOfPeer(absl::string_view peer) { return std::string(HostOfAddress(peer)); }
-
 std::vector<std::string> MinioAuditEntries(const RequestRecord& record,
                                            const std::string& deployment_id) {
   nlohmann::json entry = {
@@ -149,7 +147,7 @@ std::vector<std::string> MinioAuditEntries(const RequestRecord& record,
           {"timeToResponseInNS", absl::StrCat(elapsed_ns)}};
   AddAuditText(call, "bucket", record.bucket);
   AddAuditText(call, "object", record.key);
-  AddAuditText(entry, "remotehost", HostOfPeer(record.peer));
+  AddAuditText(entry, "remotehost", HostOfAddress(record.peer));
   AddAuditText(entry, "requestID", record.id);
   AddAuditText(entry, "userAgent", record.user_agent);
   AddAuditText(entry, "requestPath",

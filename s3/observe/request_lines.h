@@ -36,7 +36,5 @@ std::vector<std::string> MinioAuditEntries(const RequestRecord& record,
 
 // MinIO's name of an operation.
 std::string MinioOperationName(absl::string_view operation);
-// Of HOST:PORT.
-std::string HostOfPeer(absl::string_view peer);
 
 }  // namespace ballast::s3

@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/methods/buckets/webhooks.h"
 
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -24,12 +30,6 @@
 #include "protos/events.pb.h"
 #include "s3/events/webhook_sender.h"
 #include "s3/integrations/brokers/sender.h"
-#include <algorithm>
-#include <map>
-#include <set>
-#include <string>
-#include <utility>
-#include <vector>
 
 namespace ballast::admin {
 namespace {
@@ -103,7 +103,7 @@ absl::StatusOr<api::AddWebhookResponse> AddWebhook(Call& call,
   }
   RETURN_IF_ERROR(webhooks.Add(webhook, request.replace()));
   response.set_name(request.name());
-  response.set_arn(s3::WebhookArn(request.name()));
+  response.set_arn(s3::EventTargetArn(request.name()));
   return response;
 }
 

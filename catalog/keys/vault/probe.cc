@@ -14,6 +14,7 @@
 #include "catalog/keys/vault/keys.h"
 #include "catalog/keys/vault/transit.h"
 #include "common/base/status_macros.h"
+#include "common/security/crypto.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::s3::vault {
@@ -46,7 +47,7 @@ absl::StatusOr<std::vector<std::string>> Probe(const Settings& settings,
   for (const std::string& key : settings.KeyNames()) {
     RETURN_IF_ERROR(settings.decrypt_only
                         ? transit.CheckKey(key)
-                        : transit.Encrypt(key, "ballast:test", crypto::RandomBytes(32)).status());
+                        : transit.Encrypt(key, "ballast:test", security::RandomBytes(32)).status());
     verified.push_back(absl::StrCat("the transit key '", key, "' ",
                                     settings.decrypt_only ? "exists" : "encrypts and decrypts"));
   }

@@ -157,11 +157,6 @@ absl::Status AssumeRole(Call& call) {
   return SendXml(call, ToText(document));
 }
 
-absl::Status AuthorizeWebIdentity(const iam::Principal& subject, const Request& request,
-                                  absl::Time now) {
-  return AuthorizeLogin(kAssumeRoleWithWebIdentity, subject, request, now);
-}
-
 absl::Status AuthorizeLogin(absl::string_view action, const iam::Principal& subject,
                             const Request& request, absl::Time now) {
   const iam::BucketAccess no_bucket;
@@ -189,7 +184,7 @@ absl::Status AssumeRoleWithWebIdentity(const Request& request, const Query& give
   detail = oidc::DescribeSubject(provider.name, subject.identity.subject);
   ASSIGN_OR_RETURN(principal, rights.IdentifySubject(provider.name, subject.identity));
   RETURN_IF_ERROR(oidc::KeepKnownNames(provider, principal, subject.identity));
-  RETURN_IF_ERROR(AuthorizeWebIdentity(principal, request, now));
+  RETURN_IF_ERROR(AuthorizeLogin(kAssumeRoleWithWebIdentity, principal, request, now));
   session.identity = oidc::EncodeIdentity(subject.identity);
   ASSIGN_OR_RETURN(const std::string epoch, rights.SessionEpoch());
   const SessionCredentials issued = Rights::StartSession(session, *subject.provider, epoch);

@@ -27,10 +27,7 @@ absl::Status AssumeRole(Call& call);
 absl::Status AssumeRoleWithWebIdentity(const Request& request, const Query& given, absl::Time now,
                                        Rights& rights, iam::Principal& principal,
                                        std::string& detail, Response& response);
-// AccessDenied if a policy of the subject denies sts:AssumeRoleWithWebIdentity. It needs no Allow.
-absl::Status AuthorizeWebIdentity(const iam::Principal& subject, const Request& request,
-                                  absl::Time now);
-// The same for another action, such as kAssumeRoleWithLdapIdentity.
+// AccessDenied if a policy of the subject denies `action`, such as kAssumeRoleWithWebIdentity. It needs no Allow.
 absl::Status AuthorizeLogin(absl::string_view action, const iam::Principal& subject,
                             const Request& request, absl::Time now);
 // Needs no signature; see LogInWithLdap.

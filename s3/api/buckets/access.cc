@@ -194,8 +194,6 @@ absl::Status DeleteOwnershipControls(Call& call) {
   return SetAccess(call, 204, &Bucket::ownership, "");
 }
 
-absl::Status GetPublicAccessBlock(Call& call) { return GetBucketSetting(call); }
-
 absl::Status PutPublicAccessBlock(Call& call) {
   pugi::xml_document document;
   RETURN_IF_ERROR(ReadXml(call, document, "PublicAccessBlockConfiguration").status());

@@ -135,7 +135,9 @@ absl::Status GetBucketLocation(Call& call) {
 
 absl::Status GetBucketSetting(Call& call) {
   const setting::Row& row = setting::RowOf(call.subresource);
-  return SendSetting(call, row.text(), row.missing);
+  const std::string& text = call.bucket.*row.text();
+  return text.empty() ? MakeError(row.missing, "the bucket has no such configuration")
+                      : SendXml(call, text);
 }
 
 absl::Status PutBucketSetting(Call& call) {
@@ -154,9 +156,6 @@ absl::Status DeleteBucketSetting(Call& call) {
   RETURN_IF_ERROR(StoreSetting(call, setting::RowOf(call.subresource).text(), ""));
   return call.response.Send(204);
 }
-
-absl::Status GetBucketCors(Call& call) { return GetBucketSetting(call); }
-absl::Status PutBucketCors(Call& call) { return PutBucketSetting(call); }
 
 absl::Status DeleteBucketCors(Call& call) {
   RETURN_IF_ERROR(CheckNotDenied(call, "s3:DeleteBucketCors", {call.bucket, ""}));
@@ -177,12 +176,6 @@ absl::Status PutBucketLifecycle(Call& call) {
 }
 
 absl::Status DeleteBucketLifecycle(Call& call) { return StoreLifecycle(call, "", 204); }
-
-absl::Status GetBucketWebsite(Call& call) { return GetBucketSetting(call); }
-
-absl::Status PutBucketWebsite(Call& call) { return PutBucketSetting(call); }
-
-absl::Status DeleteBucketWebsite(Call& call) { return DeleteBucketSetting(call); }
 
 // The operations that configure versioning and object lock.
 

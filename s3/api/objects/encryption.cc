@@ -218,11 +218,7 @@ bool MayShareDataKey(const DataKey& source, const DataKey& copy) {
 
 absl::StatusOr<DataKey> SharedDataKey(Call& call, const DataKey& source) {
   if (Envelope::KmsOf(source.envelope).has_value()) return source;
-  return Rewrapped(call, source.key);
-}
-
-absl::StatusOr<DataKey> Rewrapped(Call& call, const crypto::Key& key) {
-  return WrappedByRing(call.encryption.ring(), key);
+  return WrappedByRing(call.encryption.ring(), source.key);
 }
 
 absl::StatusOr<std::optional<DataKey>> OpenDataKey(Call& call, absl::string_view envelope,
@@ -302,8 +298,6 @@ absl::Status CheckUploadEncryption(const Call& call, const v1::UploadInfo& uploa
                    "and start again");
 }
 
-absl::Status GetBucketEncryption(Call& call) { return GetBucketSetting(call); }
-
 absl::Status PutBucketEncryption(Call& call) {
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const std::string text,
@@ -323,8 +317,6 @@ absl::Status PutBucketEncryption(Call& call) {
   client::CacheAge::AwaitExpiry();
   return call.response.Send(200);
 }
-
-absl::Status DeleteBucketEncryption(Call& call) { return DeleteBucketSetting(call); }
 
 namespace {
 

@@ -70,8 +70,6 @@ struct DataKey {
 //   InvalidArgument, InvalidRequest; kms:KeyNotFound; NotImplemented in a store without such keys;
 //   ServiceUnavailable if this endpoint lacks the master key
 absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call);
-// The same SSE-S3 key, wrapped by the current ring key.
-absl::StatusOr<DataKey> Rewrapped(Call& call, const crypto::Key& key);
 // Whether a copy may keep the ciphertext: both use SSE-S3, or the same KMS key and context.
 bool MayShareDataKey(const DataKey& source, const DataKey& copy);
 // The key of such a copy.

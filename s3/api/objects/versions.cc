@@ -211,14 +211,10 @@ absl::Status PutObjectTagging(Call& call) {
 
 absl::Status DeleteObjectTagging(Call& call) { return ReplaceObjectTags(call, {}, 204); }
 
-absl::Status GetBucketTagging(Call& call) { return GetBucketSetting(call); }
-
 absl::Status PutBucketTagging(Call& call) {
   ASSIGN_OR_RETURN(const Tags tags, ReadTags(call, kBucketTagsMax));
   RETURN_IF_ERROR(StoreSetting(call, &Bucket::tagging, TaggingDocument(tags)));
   return call.response.Send(200);
 }
-
-absl::Status DeleteBucketTagging(Call& call) { return DeleteBucketSetting(call); }
 
 }  // namespace ballast::s3

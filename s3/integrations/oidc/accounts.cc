@@ -135,7 +135,7 @@ absl::StatusOr<client::AccessKey> Accounts::CreateLoginKey(const std::string& us
   const std::string user_hash =
       absl::BytesToHexString(security::Sha256(user).substr(0, kLoginKeyPartBytes));
   ASSIGN_OR_RETURN(std::vector<std::string> names,
-                   NamesAfter(absl::StrCat(kAccessKeysPrefix, kLoginKeyPrefix)));
+                   NamesAfter(absl::StrCat(kAccessKeysPrefix, kConsoleLoginKeyPrefix)));
   absl::c_reverse(names);
   size_t of_user = 1;
   for (const std::string& name : names) {
@@ -144,14 +144,14 @@ absl::StatusOr<client::AccessKey> Accounts::CreateLoginKey(const std::string& us
     if (parts.size() != 3 || !absl::SimpleAtoi(parts[0], &expires_unix_ms)) continue;
     if (expires_unix_ms <= absl::ToUnixMillis(now) ||
         (parts[1] == user_hash && ++of_user > kLoginKeysPerUserMax)) {
-      RETURN_IF_ERROR(RemoveLoginKey(absl::StrCat(kLoginKeyPrefix, name)));
+      RETURN_IF_ERROR(RemoveLoginKey(absl::StrCat(kConsoleLoginKeyPrefix, name)));
     }
   }
   client::AccessKey key;
   key.user = user;
   key.name = kLoginKeyName;
   key.expires_unix_ms = absl::ToUnixMillis(now + lifetime);
-  key.id = absl::StrCat(kLoginKeyPrefix, key.expires_unix_ms, ".", user_hash, ".",
+  key.id = absl::StrCat(kConsoleLoginKeyPrefix, key.expires_unix_ms, ".", user_hash, ".",
                         absl::BytesToHexString(security::RandomBytes(kLoginKeyPartBytes)));
   return keys_.Create(std::move(key));
 }

@@ -18,10 +18,6 @@
 
 namespace ballast::s3::oidc {
 
-// The id of a login key is this, EXPIRES_UNIX_MS "." USER_HASH "." RANDOM, so that a listing finds the keys
-// to remove, oldest first, without reading any.
-inline constexpr absl::string_view kLoginKeyPrefix = kConsoleKeyPrefix;
-
 // The user that an identity stands for, whether it is stored or not.
 client::User UserOf(const std::string& provider, const Identity& identity);
 

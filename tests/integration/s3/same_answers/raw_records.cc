@@ -106,7 +106,8 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
   const s3::vault::Keys no_vault([] { return std::vector<s3::vault::Settings>(); });
   s3::NamedKeys named(store.client(), masters, no_vault, [] { return absl::OkStatus(); });
   if (at_limits || rng.OneIn(4)) {
-    RequireOk(s3::EnableAutoEncryption(store.client(), store.TempPath("master.key")));
+    RequireOk(
+        s3::EnableAutoEncryption(store.client(), s3::KeyFiles(store.TempPath("master.key"), "")));
   }
   RequireOk(named.CurrentKey("").status());
   RequireOk(s3::AdvancePlaintextScan(store.client(), absl::Now(), s3::kPlaintextScanKeys, nullptr)

@@ -116,8 +116,9 @@ TEST(UrlTest, OnlyTheHostThatARequestReachesCountsAsLoopback) {
 
 std::string QueueXml(absl::string_view name, absl::string_view event, absl::string_view rule,
                      absl::string_view value) {
-  return absl::StrCat("<QueueConfiguration><Queue>", WebhookArn(name), "</Queue><Event>s3:", event,
-                      "</Event><Filter><S3Key><FilterRule><Name>", rule, "</Name><Value>", value,
+  return absl::StrCat("<QueueConfiguration><Queue>", EventTargetArn(name),
+                      "</Queue><Event>s3:", event, "</Event><Filter><S3Key><FilterRule><Name>",
+                      rule, "</Name><Value>", value,
                       "</Value></FilterRule></S3Key></Filter></QueueConfiguration>");
 }
 
