@@ -78,12 +78,6 @@ constexpr absl::string_view kVisitorHeaders[] = {"referer", "user-agent"};
 constexpr absl::string_view kSelectingHeaders[] = {
     "if-match", "if-modified-since", "if-none-match", "if-range", "if-unmodified-since", "range"};
 
-class DiscardingSink : public ResponseSink {
- public:
-  absl::Status Write(absl::Span<const absl::string_view>) override { return absl::OkStatus(); }
-  bool KeepsAlive() override { return true; }
-};
-
 class PageRequest {
  public:
   PageRequest(const Request& request, AnonymousRead read, Response& response)

@@ -14,6 +14,12 @@
 
 namespace ballast::s3 {
 
+class DiscardingSink : public ResponseSink {
+ public:
+  absl::Status Write(absl::Span<const absl::string_view>) override { return absl::OkStatus(); }
+  bool KeepsAlive() override { return true; }
+};
+
 enum class ErrorFormat { kS3, kSts, kWebsite };
 
 // Reports a request's failure to its client, unless the response has begun, and logs failures of the store.

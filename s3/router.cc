@@ -666,12 +666,6 @@ absl::StatusOr<int> Router::AddCorsHeaders(Exchange& exchange) {
 
 namespace {
 
-class UnsentResponse final : public ResponseSink {
- public:
-  absl::Status Write(absl::Span<const absl::string_view>) override { return absl::OkStatus(); }
-  bool KeepsAlive() override { return true; }
-};
-
 void RemovePolicyAndQuota(Bucket& bucket) {
   auto access = std::make_shared<iam::BucketAccess>(*bucket.access);
   access->policy = nullptr;
@@ -690,7 +684,7 @@ absl::Status Router::Delegate(const Delegated& delegated,
   Operation operation = *row;
   operation.handler = std::move(handler);
   const iam::RequestBudget budget;
-  UnsentResponse sink;
+  DiscardingSink sink;
   Response response(sink, {});
   response.AddHeader("x-amz-request-id", delegated.request_id);
   std::optional<AdmissionTicket> own;

@@ -87,8 +87,7 @@ struct Bucket {
 
 inline absl::Status CheckBucketName(absl::string_view name) {
   const auto allowed = [](char c) {
-    return absl::ascii_islower(c) || absl::ascii_isdigit(c) || c == '-' || c == '.' || c == '_' ||
-           absl::ascii_isupper(c);
+    return absl::ascii_isalnum(c) || c == '-' || c == '.' || c == '_';
   };
   if (name.empty() || name.size() > 63 || !std::all_of(name.begin(), name.end(), allowed) ||
       !absl::ascii_isalnum(name.front()) || !absl::ascii_isalnum(name.back())) {

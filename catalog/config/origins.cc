@@ -8,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "catalog/records/envelope.h"
 #include "catalog/records/sealed_records.h"
 #include "common/base/crc.h"
 #include "common/base/log.h"
@@ -60,8 +61,7 @@ absl::Status TryChangeOrigin(client::Client& client, const std::string& origin,
   after.insert(stored.supplied.begin(), stored.supplied.end());
   std::erase_if(after, [](const auto& entry) { return entry.second.empty(); });
   if (after == stored.supplied) return absl::OkStatus();
-  const std::string text =
-      nlohmann::json(after).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  const std::string text = client::RecordText(after);
   return OriginRecords(client).Store(DigestOfValue(origin), {.fields = {}, .secrets = text},
                                      stored.generation);
 }

@@ -198,7 +198,7 @@ std::string EncodeReplication(const Replication& replication) {
     if (const uint64_t unix_ms = replication.targets[i].refiltered_unix_ms; unix_ms != 0)
       stored["targets"][i][kRefilteredField] = unix_ms;
   }
-  return stored.dump(-1, ' ', false, json::error_handler_t::replace);
+  return client::RecordText(stored);
 }
 
 absl::StatusOr<v1::ReplicationTargets> ShardTargetsOf(const Replication& replication) {

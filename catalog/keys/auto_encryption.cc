@@ -177,7 +177,7 @@ absl::StatusOr<bool> SendEncryptedRules(client::Client& client, Buckets& buckets
   std::vector<std::string> names;
   RETURN_IF_ERROR(buckets
                       .Select([&names](const Bucket& one) {
-                        if (one.view.empty() && !one.encryption.empty()) names.push_back(one.name);
+                        if (!one.encryption.empty()) names.push_back(one.name);
                         return false;
                       })
                       .status());

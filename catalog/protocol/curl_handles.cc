@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/protocol/curl_handles.h"
 
+#include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/env/files/system_authorities.h"
 
@@ -33,6 +34,22 @@ CurlRequest::~CurlRequest() {
 void CurlRequest::AddHeader(const std::string& line) {
   headers_ = curl_slist_append(headers_, line.c_str());
   CHECK(headers_ != nullptr);
+}
+
+void CurlRequest::CollectBody(std::string& body) {
+  const auto append = +[](char* data, size_t /*one*/, size_t size, void* context) -> size_t {
+    auto& text = *static_cast<std::string*>(context);
+    if (text.size() + size > MiB(1)) return 0;
+    text.append(data, size);
+    return size;
+  };
+  Set(CURLOPT_WRITEFUNCTION, append);
+  Set(CURLOPT_WRITEDATA, &body);
+}
+
+void CurlRequest::SkipVerification() {
+  Set(CURLOPT_SSL_VERIFYPEER, CurlNumber{0});
+  Set(CURLOPT_SSL_VERIFYHOST, CurlNumber{0});
 }
 
 void CurlRequest::TrustFile(const std::string& path) {

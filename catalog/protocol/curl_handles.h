@@ -41,6 +41,9 @@ class CurlRequest {
   }
   void Enable(CURLoption option) { Set(option, CurlNumber{1}); }
   void AddHeader(const std::string& line);
+  // Appends the response's body to `body`. Beyond 1 MiB the request fails with CURLE_WRITE_ERROR.
+  void CollectBody(std::string& body);
+  void SkipVerification();
   // Both replace the system's authorities.
   void TrustFile(const std::string& path);
   void TrustCertificates(std::string pem);

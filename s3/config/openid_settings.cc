@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "catalog/config/minio_config.h"
 #include "client/health/cluster_nodes.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
@@ -43,14 +44,9 @@ class ProviderVariables {
     return std::string(absl::StripAsciiWhitespace(found->second));
   }
   absl::StatusOr<bool> Switch(absl::string_view setting, bool fallback) {
-    const std::string value = absl::AsciiStrToLower(Text(setting));
+    const std::string value = Text(setting);
     if (value.empty()) return fallback;
-    for (const absl::string_view word : {"on", "true", "t", "1", "enabled"}) {
-      if (value == word) return true;
-    }
-    for (const absl::string_view word : {"off", "false", "f", "0", "disabled"}) {
-      if (value == word) return false;
-    }
+    if (const std::optional<bool> on = config::ParseSwitch(value)) return *on;
     return Error(setting, "must be on or off");
   }
   absl::Status Error(absl::string_view setting, absl::string_view problem) const {

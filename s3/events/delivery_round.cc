@@ -20,6 +20,7 @@
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/version_ids.h"
+#include "catalog/records/envelope.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/events.h"
 
@@ -113,8 +114,7 @@ std::string CapitalizedHeader(std::string name) {
 std::string EventText(absl::string_view text) {
   const auto plain = [](char c) { return absl::ascii_isprint(c) && c != '"' && c != '\\'; };
   if (absl::c_all_of(text, plain)) return absl::StrCat("\"", text, "\"");
-  return nlohmann::json(std::string(text))
-      .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return client::RecordText(std::string(text));
 }
 
 void AddCreatedObject(const v1::Event& event, bool with_metadata, std::string& body) {

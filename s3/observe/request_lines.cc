@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "catalog/protocol/response.h"
+#include "catalog/records/envelope.h"
 #include "common/base/ip_network.h"
 #include "common/base/printable.h"
 
@@ -115,10 +116,6 @@ void AddAuditText(nlohmann::json& object, const char* name, absl::string_view te
   if (!text.empty()) object[name] = std::string(text.substr(0, kAuditTextBytesMax));
 }
 
-std::string AuditText(const nlohmann::json& value) {
-  return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
 }  // namespace
 
 std::string MinioOperationName(absl::string_view operation) {
@@ -163,16 +160,16 @@ std::vector<std::string> MinioAuditEntries(const RequestRecord& record,
   size_t listed_bytes = 0;
   for (const EntryOutcome& outcome : record.entries) {
     if (listed_bytes > kAuditListBytesMax) {
-      entries.push_back(AuditText(entry));
+      entries.push_back(client::RecordText(entry));
       call.erase("objects");
       listed_bytes = 0;
     }
     nlohmann::json& object = call["objects"].emplace_back(nlohmann::json::object());
     AddAuditText(object, "objectName", outcome.key);
     AddAuditText(object, "versionId", outcome.version_id);
-    listed_bytes += AuditText(object).size();
+    listed_bytes += client::RecordText(object).size();
   }
-  entries.push_back(AuditText(entry));
+  entries.push_back(client::RecordText(entry));
   return entries;
 }
 

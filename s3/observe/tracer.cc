@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "catalog/protocol/errors.h"
 #include "catalog/protocol/s3_error.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
@@ -27,7 +28,6 @@ constexpr absl::Duration kTraceBatchInterval = absl::Milliseconds(10);
 constexpr absl::Duration kTraceKeepaliveInterval = absl::Seconds(2);
 constexpr absl::Duration kTraceAuthorizationInterval = absl::Seconds(2);
 constexpr absl::string_view kKeepaliveLine = "{\"event\":\"keepalive\"}\n";
-constexpr ErrorCode kNoRoomForTrace{"SlowDown", 503};
 
 }  // namespace
 
@@ -79,9 +79,9 @@ absl::StatusOr<std::shared_ptr<Tracer::Subscription>> Tracer::Subscribe(TraceFil
   subscription->queue.Push(kKeepaliveLine);  // the head is sent with the first line
   {
     const absl::MutexLock lock(&mu_);
-    if (stopped_) return MakeError(kNoRoomForTrace, "the endpoint is stopping");
+    if (stopped_) return MakeError(kSlowDown, "the endpoint is stopping");
     if (subscriptions_.size() >= kSubscriptionsMax) {
-      return MakeError(kNoRoomForTrace,
+      return MakeError(kSlowDown,
                        absl::StrCat("this endpoint already serves ", kSubscriptionsMax, " traces"));
     }
     subscriptions_.push_back(subscription);

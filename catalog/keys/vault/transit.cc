@@ -24,6 +24,7 @@
 #include "catalog/keys/vault/settings.h"
 #include "catalog/protocol/curl_handles.h"
 #include "catalog/protocol/url.h"
+#include "catalog/records/envelope.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
@@ -66,16 +67,8 @@ class Http {
 
 namespace {
 
-constexpr size_t kResponseBytesMax = MiB(1);
 constexpr int kRequestTimeoutMs = 5000;
 constexpr int kCancelCheckMs = 50;
-
-size_t AppendResponse(char* data, size_t /*one*/, size_t size, void* context) {
-  auto& body = *static_cast<std::string*>(context);
-  if (body.size() + size > kResponseBytesMax) return 0;
-  body.append(data, size);
-  return size;
-}
 
 constexpr char kAppRolePayload[] = "ballast/approle-refusal";
 
@@ -100,8 +93,7 @@ std::string CertificatesAt(const std::string& path) {
 
 absl::Status SetTrust(const Settings& settings, CurlRequest& curl) {
   if (settings.tls_skip_verify) {
-    curl.Set(CURLOPT_SSL_VERIFYPEER, CurlNumber{0});
-    curl.Set(CURLOPT_SSL_VERIFYHOST, CurlNumber{0});
+    curl.SkipVerification();
     return absl::OkStatus();
   }
   const std::string own = settings.ca_path.empty() ? "" : CertificatesAt(settings.ca_path);
@@ -175,8 +167,7 @@ absl::StatusOr<Http::Response> Http::SendOn(CurlConnections& connections, const 
 #endif
   curl.Set(CURLOPT_TIMEOUT_MS, CurlNumber{kRequestTimeoutMs});
   curl.Set(CURLOPT_USERAGENT, "ballast");
-  curl.Set(CURLOPT_WRITEFUNCTION, &AppendResponse);
-  curl.Set(CURLOPT_WRITEDATA, &response.body);
+  curl.CollectBody(response.body);
   curl.Start();
   int count = 0;
   while ((cancelled_ == nullptr || !cancelled_()) &&
@@ -291,7 +282,7 @@ void Session::RenewIfDue() {
 absl::StatusOr<Reply> Session::Send(const std::string& path, const std::string& token,
                                     const std::optional<Fields>& fields) {
   ASSIGN_OR_RETURN(const Http::Response response,
-                   http_.Send(path, token, fields.has_value() ? RequestBody(*fields) : ""));
+                   http_.Send(path, token, fields.has_value() ? client::RecordText(*fields) : ""));
   std::vector<std::string> secrets = {token};
   for (const auto& [name, value] : fields.value_or(Fields())) {
     if (name != "role") secrets.push_back(value);
@@ -479,10 +470,6 @@ void ReadAuth(nlohmann::json& auth, Reply& reply) {
 }
 
 }  // namespace
-
-std::string RequestBody(const Fields& fields) {
-  return nlohmann::json(fields).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
 
 absl::StatusOr<Reply> ParseReply(int status, const std::string& body,
                                  const std::vector<std::string>& secrets) {

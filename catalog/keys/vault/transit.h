@@ -57,8 +57,6 @@ class Transit {
 
 using Fields = std::map<std::string, std::string>;
 
-std::string RequestBody(const Fields& fields);
-
 // A definite response: success, or the status 400, 403, 404 or 405.
 struct Reply {
   int status = 0;

@@ -149,7 +149,7 @@ absl::StatusOr<VaultKey> OpenVaultOrigin(const Vaults& vaults, const std::string
   for (const auto& vault : vaults) {
     const absl::StatusOr<std::string> key = vault->Decrypt(words[1], kWrappingLabel, words[2]);
     if (key.ok()) return VaultKey{vault.get(), {origin, *key}};
-    if (failure.ok() || absl::IsUnavailable(key.status())) failure = key.status();
+    KeepTransient(key.status(), failure);
   }
   return WithVersionRemedy(failure, words[2]);
 }

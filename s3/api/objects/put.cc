@@ -329,17 +329,4 @@ client::MetadataPairs UpdatedMetadata(const v1::ObjectInfo& object,
   return metadata;
 }
 
-absl::Status UpdateVersion(Call& call, client::MetadataUpdate update) {
-  update.version_id = call.version_id();
-  return AgainIfReplaced(call, [&]() -> absl::Status {
-    if (call.bucket.versioning.empty() && !call.version_id().has_value())
-      return call.client.UpdateMetadata(call.key(), update);
-    ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
-    update.if_generation_match = object.generation();
-    RETURN_IF_ERROR(ExplainMissing(call, call.client.UpdateMetadata(call.key(), update)));
-    AddVersionId(call, object.version_id());
-    return absl::OkStatus();
-  });
-}
-
 }  // namespace ballast::s3

@@ -107,7 +107,5 @@ absl::Status AgainIfReplaced(Call& call, const std::function<absl::Status()>& at
 // The object's metadata as `update` would leave it.
 client::MetadataPairs UpdatedMetadata(const v1::ObjectInfo& object,
                                       const client::MetadataUpdate& update);
-// Changes the metadata of the version that the request names, for its tags or its ACL. Adds the version's headers.
-absl::Status UpdateVersion(Call& call, client::MetadataUpdate update);
 
 }  // namespace ballast::s3

@@ -171,10 +171,14 @@ absl::StatusOr<Tags> ReadTags(Call& call, size_t count_max) {
   return ParseTagging(document.document_element(), count_max);
 }
 
-// Changes only the object that the caller was authorized for.
-absl::Status UpdateCheckedTags(Call& call, const Tags& tags, client::MetadataUpdate update) {
+absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
+  client::MetadataUpdate update{.remove_prefixes = {kTaggingName}};
+  SetEntry(update.metadata, kTaggingName, EncodeTags(tags));
   update.version_id = call.version_id();
-  return AgainIfReplaced(call, [&]() -> absl::Status {
+  const bool needs_object = call.checks_object || call.arguments.Has(param::kEdited) ||
+                            !call.bucket.versioning.empty() || call.version_id().has_value();
+  RETURN_IF_ERROR(AgainIfReplaced(call, [&]() -> absl::Status {
+    if (!needs_object) return call.client.UpdateMetadata(call.key(), update);
     ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
     RETURN_IF_ERROR(AuthorizeChange(call, object, tags));
     RETURN_IF_ERROR(CheckEdited(call, object));
@@ -182,15 +186,7 @@ absl::Status UpdateCheckedTags(Call& call, const Tags& tags, client::MetadataUpd
     RETURN_IF_ERROR(ExplainMissing(call, call.client.UpdateMetadata(call.key(), update)));
     AddVersionId(call, object.version_id());
     return absl::OkStatus();
-  });
-}
-
-absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
-  client::MetadataUpdate update{.remove_prefixes = {kTaggingName}};
-  SetEntry(update.metadata, kTaggingName, EncodeTags(tags));
-  RETURN_IF_ERROR(call.checks_object || call.arguments.Has(param::kEdited)
-                      ? UpdateCheckedTags(call, tags, update)
-                      : UpdateVersion(call, update));
+  }));
   return call.response.Send(status);
 }
 

@@ -20,8 +20,7 @@ AmqpConnection::AmqpConnection(const Amqp& settings, bool dry_run)
   request_.Set(CURLOPT_ERRORBUFFER, detail_);
   Tls tls = settings.tls;
   if (tls.skip_verify) {
-    request_.Set(CURLOPT_SSL_VERIFYPEER, CurlNumber{0});
-    request_.Set(CURLOPT_SSL_VERIFYHOST, CurlNumber{0});
+    request_.SkipVerification();
   } else if (!tls.authorities.empty()) {
     request_.TrustCertificates(TrustedAuthorities(tls));
   }

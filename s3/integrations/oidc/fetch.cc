@@ -16,15 +16,7 @@
 namespace ballast::s3::oidc {
 namespace {
 
-constexpr size_t kFetchedBytesMax = MiB(1);
 constexpr int kFetchTimeoutMs = 5000;
-
-size_t AppendFetched(char* data, size_t /*one*/, size_t size, void* context) {
-  auto& body = *static_cast<std::string*>(context);
-  if (body.size() + size > kFetchedBytesMax) return 0;
-  body.append(data, size);
-  return size;
-}
 
 // As in MinIO, the proxy variables apply to all other hosts.
 bool IsLoopbackUrl(absl::string_view url) {
@@ -73,8 +65,7 @@ absl::StatusOr<FetchResponse> Fetch(const FetchRequest& request) {
   }
   curl.Set(CURLOPT_TIMEOUT_MS, CurlNumber{kFetchTimeoutMs});
   curl.Set(CURLOPT_USERAGENT, "ballast");
-  curl.Set(CURLOPT_WRITEFUNCTION, &AppendFetched);
-  curl.Set(CURLOPT_WRITEDATA, &response.body);
+  curl.CollectBody(response.body);
   curl.Start();
   int count = 0;
   while (curl_multi_perform(connections.handle(), &count) == CURLM_OK) {

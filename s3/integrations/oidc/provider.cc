@@ -13,12 +13,12 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
+#include "common/types/objects/events.h"
 #include "s3/integrations/oidc/token.h"
 
 namespace ballast::s3::oidc {
 namespace {
 
-constexpr size_t kProviderNameBytesMax = 64;
 constexpr size_t kSettingBytesMax = 2048;
 constexpr size_t kSettingListMax = 64;
 constexpr size_t kAccountHashBytes = 16;
@@ -84,11 +84,7 @@ absl::Status ValidateRights(const Provider& provider) {
 
 }  // namespace
 
-bool IsProviderName(absl::string_view name) {
-  return !name.empty() && name.size() <= kProviderNameBytesMax && absl::c_all_of(name, [](char c) {
-    return absl::ascii_isalnum(c) || c == '-' || c == '_';
-  });
-}
+bool IsProviderName(absl::string_view name) { return IsEventTargetName(name); }
 
 bool IsHttpUrl(absl::string_view url) {
   if (url.size() > kSettingBytesMax || !absl::c_all_of(url, absl::ascii_isgraph) ||
@@ -183,10 +179,6 @@ std::vector<std::string> ValuesOf(const Json& value) {
     if (one.is_number() || one.is_boolean()) values.push_back(one.dump());
   }
   return values;
-}
-
-std::string Serialize(const Json& value) {
-  return value.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 }  // namespace ballast::s3::oidc

@@ -82,7 +82,5 @@ const Json& Member(const Json& object, const std::string& name);
 std::string TextOf(const Json& object, const std::string& name);
 // A string, number or boolean, or those in an array, as text.
 std::vector<std::string> ValuesOf(const Json& value);
-// Replaces bytes that are not UTF-8.
-std::string Serialize(const Json& value);
 
 }  // namespace ballast::s3::oidc

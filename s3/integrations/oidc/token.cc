@@ -17,6 +17,7 @@
 #include "absl/strings/str_split.h"
 #include "catalog/policy/pattern.h"
 #include "catalog/protocol/s3_error.h"
+#include "catalog/records/envelope.h"
 #include "common/base/json_syntax.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -142,7 +143,7 @@ absl::StatusOr<KeySet> KeySet::Parse(absl::string_view jwks) {
   KeySet set;
   for (const Json& key : keys) {
     const Json parameters = PublicParameters(key);
-    std::string jwk = Serialize(parameters);
+    std::string jwk = client::RecordText(parameters);
     if (parameters.is_null() || ImportKey(jwk) == nullptr) continue;
     set.keys_.push_back(
         {TextOf(key, "kid"), TextOf(key, "alg"), TextOf(parameters, "crv"), std::move(jwk)});
@@ -318,10 +319,10 @@ std::string DisplayNameOf(const Identity& identity) {
 }
 
 std::string EncodeIdentity(const Identity& identity) {
-  return Serialize({{"sub", identity.subject},
-                    {"policies", identity.policies},
-                    {"groups", identity.groups},
-                    {"claims", identity.claims}});
+  return client::RecordText({{"sub", identity.subject},
+                             {"policies", identity.policies},
+                             {"groups", identity.groups},
+                             {"claims", identity.claims}});
 }
 
 std::optional<Identity> DecodeIdentity(absl::string_view text) {
