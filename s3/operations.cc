@@ -15,7 +15,6 @@
 #include "s3/api/access/sts.h"
 #include "s3/api/buckets/settings.h"
 #include "s3/api/handlers.h"
-#include "s3/api/objects/copy.h"
 #include "s3/api/objects/encryption.h"
 #include "s3/api/objects/list.h"
 #include "s3/api/objects/replicas.h"

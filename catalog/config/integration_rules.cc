@@ -26,6 +26,24 @@ absl::Status BadKey(const std::string& entry, const std::string& key, absl::stri
   return absl::InvalidArgumentError(absl::StrCat(entry, ": ", key, " ", problem));
 }
 
+// The private keys in `text` if `key` ends with "_key", and otherwise the certificates. One file may
+// have both, and only the former are kept secret.
+std::string PemOf(const std::string& key, absl::string_view text) {
+  const char* const label = key.ends_with("_key") ? "PRIVATE KEY-----" : " CERTIFICATE-----";
+  std::string blocks;
+  std::string block;
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    line = absl::StripAsciiWhitespace(line);
+    if (absl::StartsWith(line, "-----BEGIN ")) {
+      block = absl::EndsWith(line, label) ? PrintableText(line) + "\n" : "";
+    } else if (!block.empty()) {
+      absl::StrAppend(&block, PrintableText(line), "\n");
+      if (absl::StartsWith(line, "-----END ")) blocks += std::exchange(block, "");
+    }
+  }
+  return blocks;
+}
+
 absl::Status CheckNewValue(const std::string& entry, const std::string& key,
                            const std::string& value) {
   const Subsystem& row = *SubsystemOf(entry);
@@ -101,22 +119,6 @@ std::string ShownAddress(const Settings& settings, const std::string& entry) {
   if (url.find('@', end) != std::string::npos) return PrintableText(url.substr(0, begin));
   const std::string authority = url.substr(begin, end - begin);
   return PrintableText(url.substr(0, begin) + authority.substr(authority.rfind('@') + 1));
-}
-
-std::string PemOf(const std::string& key, absl::string_view text) {
-  const char* const label = key.ends_with("_key") ? "PRIVATE KEY-----" : " CERTIFICATE-----";
-  std::string blocks;
-  std::string block;
-  for (absl::string_view line : absl::StrSplit(text, '\n')) {
-    line = absl::StripAsciiWhitespace(line);
-    if (absl::StartsWith(line, "-----BEGIN ")) {
-      block = absl::EndsWith(line, label) ? PrintableText(line) + "\n" : "";
-    } else if (!block.empty()) {
-      absl::StrAppend(&block, PrintableText(line), "\n");
-      if (absl::StartsWith(line, "-----END ")) blocks += std::exchange(block, "");
-    }
-  }
-  return blocks;
 }
 
 std::string StoredForm(const Subsystem& row, const std::string& key, const std::string& value) {

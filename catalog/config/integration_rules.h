@@ -19,9 +19,6 @@ absl::StatusOr<std::string> IntegrationNamed(absl::string_view text);
 bool IsHiddenKey(const Subsystem& row, const std::string& key);
 // Of a URL only the scheme, host and port.
 std::string ShownAddress(const Settings& settings, const std::string& entry);
-// The private keys in `text` if `key` ends with "_key", and otherwise the certificates. One file may
-// have both, and only the former are kept secret.
-std::string PemOf(const std::string& key, absl::string_view text);
 // A switch as "on" or "off", and PEM as PemOf; other values stay.
 std::string StoredForm(const Subsystem& row, const std::string& key, const std::string& value);
 

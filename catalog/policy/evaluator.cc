@@ -15,8 +15,15 @@
 namespace ballast::s3::iam {
 namespace {
 
-// Whether a policy of the principal or the bucket has the trait.
-bool AnyPolicy(const Principal& principal, const BucketAccess& access, bool Policy::*trait);
+bool AnyPolicy(const Principal& principal, const BucketAccess& access, bool Policy::*trait) {
+  const auto has = [trait](const std::shared_ptr<const Policy>& policy) {
+    return policy != nullptr && (*policy).*trait;
+  };
+  return has(access.policy) || has(principal.policy) || has(principal.session_policy) ||
+         has(principal.key_policy) ||
+         absl::c_any_of(principal.attached,
+                        [&](const AttachedPolicy& one) { return has(one.policy); });
+}
 
 void AddDirectoryKeys(const Principal& principal, const BucketAccess& access, Context& context) {
   const DirectoryUser& user = *principal.directory;
@@ -28,16 +35,6 @@ void AddDirectoryKeys(const Principal& principal, const BucketAccess& access, Co
   // There can be hundreds.
   if (!user.groups.empty() && AnyPolicy(principal, access, &Policy::names_groups))
     context["aws:groups"] = context["ldap:groups"] = user.groups;
-}
-
-bool AnyPolicy(const Principal& principal, const BucketAccess& access, bool Policy::*trait) {
-  const auto has = [trait](const std::shared_ptr<const Policy>& policy) {
-    return policy != nullptr && (*policy).*trait;
-  };
-  return has(access.policy) || has(principal.policy) || has(principal.session_policy) ||
-         has(principal.key_policy) ||
-         absl::c_any_of(principal.attached,
-                        [&](const AttachedPolicy& one) { return has(one.policy); });
 }
 
 // Adds the condition keys that describe the caller.

@@ -131,6 +131,8 @@ inline constexpr Parameter kMetadataDirective{"x-amz-metadata-directive", kHeade
                                               "COPY REPLACE"};
 inline constexpr Parameter kTaggingDirective{"x-amz-tagging-directive", kHeader, kChoice,
                                              "COPY REPLACE"};
+// For a copy that restores a version of its own key, with that version's owner and ACL.
+inline constexpr Parameter kKeepAcl{"x-amz-ballast-keep-acl", kHeader, kChoice, "true"};
 
 // Multipart uploads.
 inline constexpr Parameter kUploadId{"uploadId", kQuery};

@@ -19,6 +19,8 @@ namespace {
 constexpr absl::Duration kWatchedOutage = absl::Seconds(30);
 constexpr absl::Duration kCheckIntervalMax = absl::Seconds(10);
 
+absl::Duration RefreshInterval(absl::Duration ttl) { return std::min(ttl / 5, absl::Minutes(1)); }
+
 // A server that gave no verdict on the ciphertext may be the one that opens it.
 void KeepLeastDefinite(const absl::Status& next, absl::Status& kept) {
   if (kept.ok() || absl::IsUnavailable(next) ||
@@ -266,8 +268,6 @@ absl::Status Gate::Enter() {
     left_.WaitFor(mu_, end - now, is_free);
   }
 }
-
-absl::Duration RefreshInterval(absl::Duration ttl) { return std::min(ttl / 5, absl::Minutes(1)); }
 
 void ApplyResponse(const std::string& wrapped, const absl::StatusOr<crypto::Key>& response,
                    absl::Duration ttl, SteadyTime now, Lease& lease) {

@@ -37,8 +37,6 @@ struct Lease {
   }
 };
 
-absl::Duration RefreshInterval(absl::Duration ttl);
-
 // A refusal ends the lease at once. An outage neither ends nor extends it.
 void ApplyResponse(const std::string& wrapped, const absl::StatusOr<crypto::Key>& response,
                    absl::Duration ttl, SteadyTime now, Lease& lease);

@@ -75,22 +75,13 @@ absl::StatusOr<std::string> OpenSealingKey(const std::string& path, const std::s
 
 using Vaults = std::vector<std::shared_ptr<s3::vault::Transit>>;
 
-struct VaultKey {
-  const s3::vault::Transit* by;
-  security::WrappingKey key;
-};
-
-absl::StatusOr<VaultKey> OpenVaultOrigin(const Vaults& vaults, const std::string& origin);
-// Under the transit key `name`, which defaults to the entry's.
-absl::StatusOr<VaultKey> NewVaultKey(const Vaults& vaults, std::string name);
-
 // Repeats the calls that a start makes to Vault. Thread-safe. Fails as VaultWrapping.
 class VaultCheck {
  public:
   struct Needs {
     VaultAccess access;
     std::string origin = "";                  // to open; empty: none
-    std::optional<std::string> new_key = {};  // as for NewVaultKey
+    std::optional<std::string> new_key = {};  // a transit key; "": the entry's
   };
 
   // Only a login shows that the credentials are still valid, but each leaves a token in Vault. So

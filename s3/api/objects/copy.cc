@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "s3/api/objects/copy.h"
 
 #include <algorithm>
 #include <optional>
@@ -362,6 +361,39 @@ absl::StatusOr<client::ByteRange> CopyRange(absl::string_view header, uint64_t s
   return *range;
 }
 
+// Does nothing without the header. Otherwise `metadata` gets the access entries of `version` instead of its own.
+// InvalidRequest; AccessDenied without s3:PutObjectAcl if that changes them, or for a blocked public ACL.
+absl::Status KeepAcl(Call& call, const v1::ObjectInfo& version, client::MetadataPairs& metadata) {
+  if (!call.arguments.Has(param::kKeepAcl)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
+  if (version.key() != call.key() || acl.has_value()) {
+    return MakeError(kInvalidRequest,
+                     "x-amz-ballast-keep-acl needs a version of the same key, and excludes an ACL");
+  }
+  const iam::BucketAccess& bucket = *call.bucket.access;
+  if (bucket.ownership == iam::Ownership::kBucketOwnerEnforced) return absl::OkStatus();
+  const auto is_access = [](absl::string_view name) {
+    return AttributeOf(name).kind == ObjectAttribute::Kind::kAccess;
+  };
+  const auto grants = iam::DecodeGrants(
+      AccessEntry(call.bucket.promoted, version, kObjectGrantsName, kSentGrantsName));
+  if (grants.has_value()) RETURN_IF_ERROR(CheckPublicGrants(bucket, *grants));
+  client::MetadataPairs kept;
+  for (const v1::UserMetadata& entry : version.metadata()) {
+    // Every copy inherits the entry kAclName.
+    if (is_access(entry.name()) && entry.name() != kAclName)
+      kept.emplace_back(entry.name(), entry.value());
+  }
+  client::MetadataPairs own;
+  std::ranges::copy_if(metadata, std::back_inserter(own),
+                       [&](const auto& entry) { return is_access(entry.first); });
+  if (std::ranges::is_permutation(kept, own)) return absl::OkStatus();
+  RETURN_IF_ERROR(Authorize(call, "s3:PutObjectAcl", {call.bucket, call.name.key}));
+  std::erase_if(metadata, [&](const auto& entry) { return is_access(entry.first); });
+  metadata.insert(metadata.end(), kept.begin(), kept.end());
+  return absl::OkStatus();
+}
+
 absl::Status AwaitCopy(const Call& call, uint64_t bytes) {
   if (call.throttle != nullptr) RETURN_IF_ERROR(call.throttle->AdmitCopy(bytes));
   return call.AwaitTurn({Work::Kind::kCopy, bytes});
@@ -455,37 +487,6 @@ absl::Status UploadPartCopy(Call& call) {
     client::AddMetadata(put.metadata, part);
     return SendCopyResult(call, "CopyPartResult", part, /*with_type=*/false);
   });
-}
-
-absl::Status KeepAcl(Call& call, const v1::ObjectInfo& version, client::MetadataPairs& metadata) {
-  if (!call.arguments.Has(param::kKeepAcl)) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
-  if (version.key() != call.key() || acl.has_value()) {
-    return MakeError(kInvalidRequest,
-                     "x-amz-ballast-keep-acl needs a version of the same key, and excludes an ACL");
-  }
-  const iam::BucketAccess& bucket = *call.bucket.access;
-  if (bucket.ownership == iam::Ownership::kBucketOwnerEnforced) return absl::OkStatus();
-  const auto is_access = [](absl::string_view name) {
-    return AttributeOf(name).kind == ObjectAttribute::Kind::kAccess;
-  };
-  const auto grants = iam::DecodeGrants(
-      AccessEntry(call.bucket.promoted, version, kObjectGrantsName, kSentGrantsName));
-  if (grants.has_value()) RETURN_IF_ERROR(CheckPublicGrants(bucket, *grants));
-  client::MetadataPairs kept;
-  for (const v1::UserMetadata& entry : version.metadata()) {
-    // Every copy inherits the entry kAclName.
-    if (is_access(entry.name()) && entry.name() != kAclName)
-      kept.emplace_back(entry.name(), entry.value());
-  }
-  client::MetadataPairs own;
-  std::ranges::copy_if(metadata, std::back_inserter(own),
-                       [&](const auto& entry) { return is_access(entry.first); });
-  if (std::ranges::is_permutation(kept, own)) return absl::OkStatus();
-  RETURN_IF_ERROR(Authorize(call, "s3:PutObjectAcl", {call.bucket, call.name.key}));
-  std::erase_if(metadata, [&](const auto& entry) { return is_access(entry.first); });
-  metadata.insert(metadata.end(), kept.begin(), kept.end());
-  return absl::OkStatus();
 }
 
 }  // namespace ballast::s3

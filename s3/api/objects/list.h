@@ -18,10 +18,6 @@ namespace param {
 inline constexpr Parameter kListMetadata{"metadata", kQuery};
 }  // namespace param
 
-// If the request asks for them, adds the metadata and the tags that the caller may read to an entry.
-void AddListedMetadata(Call& call, absl::string_view key, const v1::ObjectInfo& object,
-                       pugi::xml_node entry);
-
 // The entries of a long response. They are kept as text, which takes a fraction of their tree's
 // memory, and in pieces, which are never copied.
 class ListedEntries {

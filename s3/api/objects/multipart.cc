@@ -55,6 +55,19 @@ absl::StatusOr<client::MetadataPairs> ChecksumSettings(const Call& call) {
                                {kChecksumTypeName, std::string(type)}};
 }
 
+// The algorithm that was chosen when the upload was created.
+std::optional<ChecksumKind> UploadChecksum(const v1::UploadInfo& upload) {
+  return ChecksumKindOfAlgorithm(MetadataOf(upload, kChecksumAlgorithmName));
+}
+
+// The upload that the request names. NoSuchUpload.
+absl::StatusOr<v1::UploadInfo> FindUpload(Call& call) {
+  ASSIGN_OR_RETURN(const uint64_t id, ParseUploadId(call.arguments.Text(param::kUploadId)));
+  ASSIGN_OR_RETURN(const auto page,
+                   call.client.uploads().ListParts(call.key(), id, kUploadPartsMax, 1));
+  return page.upload();
+}
+
 // The completion replaces this entry with the upload's id.
 absl::Status AddFingerprint(Call& call, client::MetadataPairs& metadata) {
   if (!call.arguments.Has(param::kFingerprint)) return absl::OkStatus();
@@ -574,10 +587,6 @@ absl::StatusOr<uint64_t> ParseUploadId(absl::string_view text) {
   return id;
 }
 
-std::optional<ChecksumKind> UploadChecksum(const v1::UploadInfo& upload) {
-  return ChecksumKindOfAlgorithm(MetadataOf(upload, kChecksumAlgorithmName));
-}
-
 void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_node node) {
   if (UploadChecksum(upload).has_value()) {
     AddText(node, "ChecksumAlgorithm", MetadataOf(upload, kChecksumAlgorithmName));
@@ -591,13 +600,6 @@ void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_no
       IsMd5Etag(fingerprint)) {
     AddText(node, "BallastFingerprint", fingerprint);
   }
-}
-
-absl::StatusOr<v1::UploadInfo> FindUpload(Call& call) {
-  ASSIGN_OR_RETURN(const uint64_t id, ParseUploadId(call.arguments.Text(param::kUploadId)));
-  ASSIGN_OR_RETURN(const auto page,
-                   call.client.uploads().ListParts(call.key(), id, kUploadPartsMax, 1));
-  return page.upload();
 }
 
 absl::StatusOr<PartTarget> FindPartTarget(Call& call) {

@@ -16,13 +16,8 @@ namespace ballast::s3 {
 std::string UploadIdText(uint64_t id);
 absl::StatusOr<uint64_t> ParseUploadId(absl::string_view text);
 
-// The algorithm that was chosen when the upload was created.
-std::optional<ChecksumKind> UploadChecksum(const v1::UploadInfo& upload);
 // Adds ChecksumAlgorithm and ChecksumType, Initiator, Owner and StorageClass.
 void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_node node);
-
-// The upload that the request names. NoSuchUpload.
-absl::StatusOr<v1::UploadInfo> FindUpload(Call& call);
 
 struct PartTarget {
   uint64_t upload_id;

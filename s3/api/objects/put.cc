@@ -30,6 +30,18 @@
 namespace ballast::s3 {
 namespace {
 
+absl::Status Conflict() {
+  return MakeError(kConditionConflict, "the object was changed by a concurrent request; try again");
+}
+
+// The status of a write that cannot be repeated. If its Pin no longer held: the condition that fails now, or
+// else ConditionalRequestConflict.
+absl::Status ExplainConflict(Call& call, const absl::Status& status) {
+  if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) return status;
+  RETURN_IF_ERROR(CheckWriteConditions(call).status());
+  return Conflict();
+}
+
 // An import has just listed the key. The commit enforces its condition, so a small body is not worth a lookup.
 absl::StatusOr<Pin> PinOfPut(Call& call) {
   const Arguments& given = call.arguments;
@@ -133,10 +145,6 @@ namespace {
 
 constexpr size_t kS3KeyBytesMax = 1024;
 constexpr int kReplacedMax = 20;
-
-absl::Status Conflict() {
-  return MakeError(kConditionConflict, "the object was changed by a concurrent request; try again");
-}
 
 }  // namespace
 
@@ -294,12 +302,6 @@ absl::StatusOr<Pin> CheckWriteConditions(Call& call) {
   const bool by_date = call.arguments.Has(param::kIfUnmodifiedSince);
   return Pin{object->generation(),
              by_date ? std::optional(object->modified_unix_ms()) : std::nullopt, newest.newest};
-}
-
-absl::Status ExplainConflict(Call& call, const absl::Status& status) {
-  if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) return status;
-  RETURN_IF_ERROR(CheckWriteConditions(call).status());
-  return Conflict();
 }
 
 absl::Status AgainIfReplaced(Call& call, const std::function<absl::Status()>& attempt) {

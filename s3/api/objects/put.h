@@ -96,9 +96,6 @@ bool HasWriteConditions(const Call& call);
 bool ComparesAttributes(const Call& call);
 // Evaluates them on the object as it is now. PreconditionFailed; NoSuchKey for If-Match.
 absl::StatusOr<Pin> CheckWriteConditions(Call& call);
-// The status of a write that cannot be repeated. If its Pin no longer held: the condition that fails now, or
-// else ConditionalRequestConflict.
-absl::Status ExplainConflict(Call& call, const absl::Status& status);
 
 // Runs `attempt` again while it fails because an object changed after it was looked up, and nothing was
 // sent.

@@ -35,6 +35,17 @@ std::string OwnBucketId(const Call& call) {
   return BucketIdOf(call.client.cluster().cluster_id(), BucketOfKey(call.key()));
 }
 
+ReplicaOrigin OriginForPeer(const Call& call, const v1::ObjectInfo& object) {
+  return ReplicaOriginOf(object).value_or(
+      ReplicaOrigin{OwnBucketId(call), object.generation(), object.modified_unix_ms()});
+}
+
+// Whether the bucket with this id may replace or delete the version.
+bool IsPeers(Call& call, const v1::ObjectInfo& object, absl::string_view peer) {
+  return IsSharedWith(object, peer) ||
+         BucketIdOf(ReadSuccessor(call.client), BucketOfKey(call.key())) == peer;
+}
+
 }  // namespace
 
 absl::Status AuthorizePeer(Call& call, absl::string_view what) {
@@ -107,16 +118,6 @@ absl::StatusOr<Pin> CheckNewestEntry(Call& call) {
   if (newest != ReadVersionId(expected)) return ConditionFailed(kIfNewestHeader);
   if (object.ok()) pin.generation = object->generation();
   return pin;
-}
-
-ReplicaOrigin OriginForPeer(const Call& call, const v1::ObjectInfo& object) {
-  return ReplicaOriginOf(object).value_or(
-      ReplicaOrigin{OwnBucketId(call), object.generation(), object.modified_unix_ms()});
-}
-
-bool IsPeers(Call& call, const v1::ObjectInfo& object, absl::string_view peer) {
-  return IsSharedWith(object, peer) ||
-         BucketIdOf(ReadSuccessor(call.client), BucketOfKey(call.key())) == peer;
 }
 
 void DescribeOrigin(Call& call, const v1::ObjectInfo& object) {

@@ -40,9 +40,6 @@ absl::StatusOr<client::MetadataPairs> ReceivedCiphertextEntries(Call& call);
 // empty. PreconditionFailed; AccessDenied without s3:ReplicateObject or s3:ReplicateDelete.
 absl::StatusOr<Pin> CheckNewestEntry(Call& call);
 
-// Whether the bucket with this id may replace or delete the version.
-bool IsPeers(Call& call, const v1::ObjectInfo& object, absl::string_view peer);
-ReplicaOrigin OriginForPeer(const Call& call, const v1::ObjectInfo& object);
 // For a read that names a peer: where the version was first written, and whether the peer may write over it.
 void DescribeOrigin(Call& call, const v1::ObjectInfo& object);
 void AddBucketId(Call& call);
