@@ -19,7 +19,7 @@ absl::StatusOr<std::string> IntegrationNamed(absl::string_view text);
 bool IsHiddenKey(const Subsystem& row, const std::string& key);
 // Of a URL only the scheme, host and port.
 std::string ShownAddress(const Settings& settings, const std::string& entry);
-// A switch as "on" or "off", and PEM as PemOf; other values stay.
+// A switch as "on" or "off", and of PEM only the blocks for `key`; other values stay.
 std::string StoredForm(const Subsystem& row, const std::string& key, const std::string& value);
 
 // Overlay for the variables of two nodes. An integration to which `preferred` gives an address is taken

@@ -58,9 +58,8 @@ Expiry UploadExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key
                     uint64_t begun_unix_ms);
 
 // OK if the rules are valid and each enabled one can be carried out as written.
-// MalformedXML, InvalidArgument, InvalidRequest, NotImplemented.
-// They replace `stored`. Clients send back the rules that they do not change, so
-// a NoncurrentVersionTransition is accepted in a rule that already has one.
+// MalformedXML, InvalidArgument, InvalidRequest, NotImplemented. Clients send back the rules that they
+// do not change, so a NoncurrentVersionTransition is accepted in a rule that has one in `stored`.
 absl::Status CheckLifecycle(pugi::xml_node rules, absl::string_view stored = "");
 
 // The rules that are in force. Pure.

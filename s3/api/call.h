@@ -108,7 +108,6 @@ absl::Status SendXml(Call& call, const std::string& text, int status = 200);
 
 // A setting that the request's bucket keeps as an XML document.
 using BucketSetting = std::string Bucket::*;
-// `missing` if the bucket has none.
 // Empty text removes it.
 absl::Status StoreSetting(Call& call, BucketSetting setting, const std::string& text);
 

@@ -49,14 +49,6 @@ absl::Status DeleteBucketCors(Call& call);
 absl::Status GetBucketLifecycle(Call& call);
 absl::Status PutBucketLifecycle(Call& call);
 absl::Status DeleteBucketLifecycle(Call& call);
-
-// versions.cc
-absl::Status GetObjectTagging(Call& call);
-absl::Status PutObjectTagging(Call& call);
-absl::Status DeleteObjectTagging(Call& call);
-absl::Status PutBucketTagging(Call& call);
-
-// bucket.cc
 absl::Status GetBucketVersioning(Call& call);
 absl::Status PutBucketVersioning(Call& call);
 absl::Status GetObjectLockConfiguration(Call& call);
@@ -65,6 +57,12 @@ absl::Status GetObjectRetention(Call& call);
 absl::Status PutObjectRetention(Call& call);
 absl::Status GetObjectLegalHold(Call& call);
 absl::Status PutObjectLegalHold(Call& call);
+
+// versions.cc
+absl::Status GetObjectTagging(Call& call);
+absl::Status PutObjectTagging(Call& call);
+absl::Status DeleteObjectTagging(Call& call);
+absl::Status PutBucketTagging(Call& call);
 
 // encryption.cc
 absl::Status PutBucketEncryption(Call& call);

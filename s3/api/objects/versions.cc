@@ -182,6 +182,7 @@ absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
     ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
     RETURN_IF_ERROR(AuthorizeChange(call, object, tags));
     RETURN_IF_ERROR(CheckEdited(call, object));
+    // Changes only the object that the caller was authorized for.
     update.if_generation_match = object.generation();
     RETURN_IF_ERROR(ExplainMissing(call, call.client.UpdateMetadata(call.key(), update)));
     AddVersionId(call, object.version_id());

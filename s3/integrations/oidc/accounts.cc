@@ -130,6 +130,8 @@ absl::StatusOr<uint64_t> Accounts::RemoveAll(const std::string& provider) {
   return names.size();
 }
 
+// The id is kConsoleLoginKeyPrefix, EXPIRES_UNIX_MS "." USER_HASH "." RANDOM, so that a listing finds the keys
+// to remove, oldest first, without reading any.
 absl::StatusOr<client::AccessKey> Accounts::CreateLoginKey(const std::string& user, absl::Time now,
                                                            absl::Duration lifetime) {
   const std::string user_hash =
