@@ -6,7 +6,6 @@
 
 #include "catalog/keys/vault/probe.h"
 #include "catalog/records/migrations.h"
-#include "client/master/metadata_client.h"
 #include "client/object/chunk_buffer.h"
 #include "client/object/space_wait.h"
 #include "client/object/transfer_memory.h"
@@ -15,7 +14,6 @@
 #include "common/metrics/certificate_metrics.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
-#include "common/types/objects/inline_records.h"
 #include "protos/findings.pb.h"
 #include "s3/api/access/sts.h"
 #include "s3/config/config_watch.h"

@@ -24,7 +24,6 @@
 #include "common/env/periodic_job.h"
 #include "common/env/steady_condition.h"
 #include "common/rpc/peers/patience.h"
-#include "common/rpc/peers/shardctl_client.h"
 #include "common/types/error.h"
 
 namespace ballast::s3 {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/buckets/buckets.h"
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/buckets/bucket_record.h"
@@ -15,7 +14,6 @@
 #include "catalog/documents/replication_rules.h"
 #include "catalog/documents/setting_table.h"
 #include "catalog/keys/auto_encryption.h"
-#include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/records/records.h"
 #include "client/health/protection.h"

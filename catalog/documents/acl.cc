@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/documents/acl.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/algorithm/container.h"

@@ -2,7 +2,6 @@
 #include "catalog/documents/tags.h"
 
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"

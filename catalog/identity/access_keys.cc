@@ -2,7 +2,6 @@
 #include "catalog/identity/access_keys.h"
 
 #include <algorithm>
-#include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
 

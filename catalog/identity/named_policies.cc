@@ -2,7 +2,6 @@
 #include "catalog/identity/named_policies.h"
 
 #include <algorithm>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 

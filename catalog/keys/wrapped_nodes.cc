@@ -10,7 +10,6 @@
 #include "client/health/findings.h"
 #include "client/public/client.h"
 #include "common/base/status_macros.h"
-#include "common/rpc/peers/shardctl_client.h"
 
 namespace ballast::client {
 

@@ -19,7 +19,6 @@
 #include "catalog/protocol/version_ids.h"
 #include "common/base/byte_units.h"
 #include "common/types/limits.h"
-#include "common/types/objects/buckets.h"
 
 namespace ballast::s3 {
 namespace {

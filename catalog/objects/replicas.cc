@@ -3,7 +3,6 @@
 
 #include "catalog/buckets/stored_access.h"
 #include "catalog/documents/tags.h"
-#include "catalog/protocol/errors.h"
 #include "common/base/status_macros.h"
 #include "common/types/objects/key.h"
 

@@ -9,7 +9,6 @@
 #include "absl/strings/strip.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/version_ids.h"
-#include "client/master/metadata_client.h"
 
 namespace ballast::s3 {
 namespace {

@@ -2,7 +2,6 @@
 #include "catalog/policy/clients.h"
 
 #include <string>
-#include <vector>
 
 #include "absl/strings/match.h"
 #include "catalog/policy/pattern.h"

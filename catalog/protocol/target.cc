@@ -11,7 +11,6 @@
 #include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/version_ids.h"
 #include "common/base/status_macros.h"
-#include "common/types/objects/buckets.h"
 
 namespace ballast::s3 {
 

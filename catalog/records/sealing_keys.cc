@@ -8,7 +8,6 @@
 #include "catalog/records/records.h"
 #include "client/health/findings.h"
 #include "common/base/status_macros.h"
-#include "common/rpc/peers/shardctl_client.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "protos/cluster_service.pb.h"

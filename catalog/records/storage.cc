@@ -15,7 +15,6 @@
 #include "catalog/records/envelope.h"
 #include "catalog/records/records.h"
 #include "catalog/records/sealing_keys.h"
-#include "client/master/metadata_client.h"
 #include "client/object/object_writer.h"
 #include "client/object/space_wait.h"
 #include "client/public/sink.h"

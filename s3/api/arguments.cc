@@ -16,7 +16,6 @@
 #include "catalog/protocol/response.h"
 #include "catalog/protocol/version_ids.h"
 #include "common/base/status_macros.h"
-#include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
 #include "s3/body/checksum.h"
 

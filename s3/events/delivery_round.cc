@@ -21,7 +21,6 @@
 #include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/version_ids.h"
 #include "catalog/records/envelope.h"
-#include "common/types/objects/buckets.h"
 #include "common/types/objects/events.h"
 
 namespace ballast::s3 {

@@ -12,7 +12,6 @@
 #include "catalog/documents/notification_rules.h"
 #include "catalog/policy/pattern.h"
 #include "catalog/protocol/errors.h"
-#include "client/master/metadata_client.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"

@@ -3,10 +3,8 @@
 
 #include <curl/curl.h>
 
-#include <algorithm>
 #include <map>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/protocol/curl_handles.h"

@@ -15,7 +15,6 @@
 #include "absl/memory/memory.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/memory_budget.h"

@@ -19,7 +19,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/strip.h"
 #include "absl/synchronization/mutex.h"
 #include "catalog/keys/vault/settings.h"
 #include "catalog/protocol/curl_handles.h"

@@ -14,7 +14,6 @@
 #include "s3/api/handlers.h"
 #include "s3/api/objects/put.h"
 #include "s3/api/objects/versions.h"
-#include "s3/body/payload.h"
 
 namespace ballast::s3 {
 namespace {

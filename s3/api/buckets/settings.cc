@@ -27,7 +27,6 @@
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
-#include "common/types/objects/events.h"
 #include "s3/api/access/request_context.h"
 
 namespace ballast::s3 {

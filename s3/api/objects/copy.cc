@@ -19,7 +19,6 @@
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/protocol/xml.h"
-#include "client/object/uploads.h"
 #include "client/object/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"

@@ -18,7 +18,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/limits.h"
 #include "s3/admission/rate_limiter.h"
 #include "s3/api/access/permissions.h"
 #include "s3/api/buckets/settings.h"

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
@@ -16,7 +15,6 @@
 #include "catalog/keys/envelope.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
-#include "catalog/protocol/xml.h"
 #include "client/master/cache_age.h"
 #include "common/base/byte_units.h"
 #include "common/base/json_syntax.h"

@@ -8,7 +8,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/protocol/curl_handles.h"
-#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/cli/text_file.h"
 #include "common/env/files/system_authorities.h"

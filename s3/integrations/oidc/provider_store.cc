@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "catalog/records/records.h"
 #include "catalog/records/storage.h"
-#include "client/object/object_lister.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
