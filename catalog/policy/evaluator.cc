@@ -15,6 +15,7 @@
 namespace ballast::s3::iam {
 namespace {
 
+// Whether a policy of the principal or the bucket has the trait.
 bool AnyPolicy(const Principal& principal, const BucketAccess& access, bool Policy::*trait) {
   const auto has = [trait](const std::shared_ptr<const Policy>& policy) {
     return policy != nullptr && (*policy).*trait;
