@@ -60,6 +60,8 @@ class FlagSet {
 
   // The last flag named is read from this environment variable, whatever the prefix; "": from none.
   FlagSet& Environment(const std::string& variable);
+  // The flags named after this are read from no environment variable.
+  FlagSet& NoEnvironment();
   // A second name for the last flag ("--address"). For a positional argument of the program, its
   // name in the config file ("disks").
   FlagSet& Alias(const std::string& name);
@@ -77,6 +79,7 @@ class FlagSet {
   cli::Verb* const verb_;
   const std::string prefix_;
   cli::Flag* last_ = nullptr;
+  bool reads_environment_ = true;
 };
 
 class CommandLine {

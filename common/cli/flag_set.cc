@@ -69,8 +69,11 @@ Flag& FlagSet::Add(const std::string& name, const std::string& type, const std::
   flag.letter = name.size() > 2 && name[2] == ',' ? name[1] : 0;
   flag.type = type;
   flag.help = help;
-  flag.environment = absl::StrCat(
-      prefix_, "_", absl::AsciiStrToUpper(absl::StrReplaceAll(flag.name.substr(2), {{"-", "_"}})));
+  if (reads_environment_) {
+    flag.environment =
+        absl::StrCat(prefix_, "_",
+                     absl::AsciiStrToUpper(absl::StrReplaceAll(flag.name.substr(2), {{"-", "_"}})));
+  }
   last_ = &flag;
   return flag;
 }
@@ -222,6 +225,11 @@ FlagSet& FlagSet::Positionals(const std::string& name, std::vector<std::string>*
 FlagSet& FlagSet::Environment(const std::string& variable) {
   CHECK(last_ != nullptr);
   last_->environment = variable;
+  return *this;
+}
+
+FlagSet& FlagSet::NoEnvironment() {
+  reads_environment_ = false;
   return *this;
 }
 

@@ -402,13 +402,11 @@ void AddSettingVerbs(client::Verbs& verbs) {
   add("expiry", "Show or set when objects, old versions and uploads are deleted", RunExpiry,
       CheckExpiry)
       .Positional("AGE", &flags->value, "Delete objects of this age, such as 30d, or none", false)
+      .NoEnvironment()
       .String("--old-versions", &flags->old_versions,
               "Delete versions this long after they were replaced, or none")
-      .Environment("")
       .String("--uploads", &flags->uploads, "Abort open uploads of this age, or none")
-      .Environment("")
       .String("--prefix", &flags->prefix, "Only for keys with this prefix")
-      .Environment("")
       .Footer(
           "It also applies to existing objects. Other lifecycle rules stay in effect.\n"
           "Example: ballast bucket expiry logs 30d --prefix debug/");

@@ -168,8 +168,7 @@ void AddDiskUseRows(const api::DiskUse& use, const v1::Capacity& capacity, Table
 
 std::string SpaceTableText(const api::Space& space, const v1::Capacity& capacity) {
   std::string objects = Quantity(space.objects(), "object", "objects");
-  if (space.has_buckets())
-    absl::StrAppend(&objects, ", ", Quantity(space.buckets(), "bucket", "buckets"));
+  if (space.has_buckets()) objects += ", " + Quantity(space.buckets(), "bucket", "buckets");
   Table table({Table::Align::kLeft, Table::Align::kRight, Table::Align::kLeft});
   table.Row({"current data",
              (space.unsized_objects() > 0 ? "at least " : "") + FormatBytes(space.object_bytes()),

@@ -440,21 +440,17 @@ void AddBackupVerbs(client::Verbs& verbs) {
       .Positional("FILE", &cli.file, "Backup file")
       .Positionals("DISK", &options->disks, "All disks of the store; disk{1...4} expands to four",
                    /*required=*/false)
+      .NoEnvironment()
       .Bool("--dry-run", &options->dry_run,
             "Verify the file and compare it with the disks, if given; change nothing")
-      .Environment("")
       .Bool("--force", &options->force,
             "Move existing metadata aside; accept disks that are all empty")
-      .Environment("")
       .Bool("--drop-missing", &options->drop_missing,
             "Omit objects whose data is not on these disks")
-      .Environment("")
       .Bool("--new-authority", &options->new_authority,
             "Replace the backup's certificate authority even if the disks show no later rotation")
-      .Environment("")
       .Bool("--separate", &options->separate,
             "For a cluster of the separate programs: write a directory for each group into DISK")
-      .Environment("")
       .Footer("Example: ballast restore /var/backups/ballast.backup /srv/disk1 /srv/disk2");
 }
 

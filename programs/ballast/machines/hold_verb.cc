@@ -230,14 +230,12 @@ void AddHoldVerb(Verbs& verbs) {
           "hold", "Keep the store's files fit for copying while a backup program runs",
           [hold](Command& command) { return RunHold(command, *hold); }, check)
       .Positionals("PROGRAM", &hold->program, "The program and its arguments, after --")
+      .NoEnvironment()
       .Uint("--accept-status", &hold->accepted_status,
             "Exit with 0 if the program exits with this status: 1 for GNU tar, 24 for rsync")
-      .Environment("")
       .Duration("--lease", &hold->lease, "How long the hold lasts if this command dies or hangs")
-      .Environment("")
       .Bool("--this-machine", &hold->this_machine,
             "In a cluster, hold this machine's files, which may be only a part of the store")
-      .Environment("")
       .Footer(
           "Run it on the machine that has the disks, as root or as the user of ballastd, and copy "
           "all disks and metadata directories. It exits with the program's status, or with 125 if "

@@ -431,26 +431,21 @@ void AddSecurityVerbs(Verbs& verbs) {
           "Convert an open cluster of an earlier release to mutual TLS, or rotate the keys",
           [secure](Command& command) { return RunSecure(command, *secure); },
           [secure](const std::set<std::string>& given) { return CheckSecureFlags(*secure, given); })
+      .NoEnvironment()
       .String(
           "--out", &secure->out,
           "Directory for your administrator credentials; needed except on a controller's machine")
-      .Environment("")
       .Bool("--prepare", &secure->prepare,
             "Stop before plain text is refused, so that clients can get credentials first")
-      .Environment("")
       .Bool("--force", &secure->force,
             "Continue although servers are down; they are locked out. With --rotate: do not wait "
             "for clients to renew their credentials")
-      .Environment("")
       .Bool("--rotate", &secure->rotate,
             "Replace the certificate authority and the sealing key, or continue doing so")
-      .Environment("")
       .Bool("--step", &secure->step, "With --rotate: stop after the next of its five steps")
-      .Environment("")
       .Duration("--certificate-lifetime", &secure->certificate_lifetime,
                 "Lifetime of servers' certificates, which they renew themselves; 0s: unchanged, "
                 "initially 3 years")
-      .Environment("")
       .Footer("This cannot be undone.\nExample: ballast secure --out admin-credentials");
 
   const auto flags = std::make_shared<CredentialsFlags>();
@@ -463,19 +458,15 @@ void AddSecurityVerbs(Verbs& verbs) {
           })
       .Positional("ACTION", &flags->action, "list or revoke (default: issue)", false)
       .Positional("ID", &flags->id, "Credentials to revoke, as shown by 'credentials list'", false)
+      .NoEnvironment()
       .Bool("--force", &flags->force,
             "With revoke: accept an id that is not listed, as after a restore")
-      .Environment("")
       .String("--out", &flags->issue.out,
               "Directory for ca.pem, cert.pem and key.pem; existing credentials are renewed")
-      .Environment("")
       .String("--role", &flags->role, "client, node or administrator")
-      .Environment("")
       .String("--name", &flags->issue.name, "Label shown by 'credentials list' (default: the role)")
-      .Environment("")
       .Duration("--valid", &flags->issue.valid,
                 "Lifetime (default: one year; for a node, the cluster's certificate lifetime)")
-      .Environment("")
       .Footer("Example: ballast credentials --out app-credentials --name backup-job");
 }
 

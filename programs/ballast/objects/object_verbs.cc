@@ -541,14 +541,12 @@ void AddObjectVerbs(Verbs& verbs) {
   verbs.Add("rm", "Remove objects", RunRm, after_shared(CheckRm))
       .Positionals("KEY", &options.keys, "Object keys")
       .String("--if-generation-match", &raw.if_generation_match, kGenerationHelp)
+      .NoEnvironment()
       .Bool("--now", &options.now,
             "Reclaim space immediately: it cannot be undeleted, and reads in progress may fail")
-      .Environment("")
       .String("--version-id", &raw.version_id, "Remove this version or delete marker")
-      .Environment("")
       .Bool("--bypass-governance", &options.bypass_governance,
             "Remove a version that is under governance retention")
-      .Environment("")
       .Footer(
           "In a versioned bucket, rm without --version-id only adds a delete marker.\nExample: "
           "ballast rm films/film.mkv notes/today");

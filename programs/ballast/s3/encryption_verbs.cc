@@ -154,14 +154,12 @@ void AddEncryptionVerbs(client::Verbs& verbs) {
       .String("--encryption-key-file", &flags->key_file,
               "Key file whose first key wraps the ring from now on; it must also hold the present "
               "master key, unless that is the sealing key")
+      .NoEnvironment()
       .Bool("--to-sealing-key", &flags->to_sealing_key,
             "Move a ring from an earlier sealing key, which the file holds, to the present one")
-      .Environment("")
       .Bool("--to-vault", &flags->to_vault,
             "Wrap the ring and all named keys with Vault; a key file only opens them")
-      .Environment("")
       .Bool("--from-vault", &flags->from_vault, "Move all that Vault wraps to the key file")
-      .Environment("")
       .Footer("Example: ballast encryption rotate --encryption-key-file /etc/ballast/master.key");
 }
 

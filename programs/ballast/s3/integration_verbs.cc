@@ -149,12 +149,10 @@ FlagSet& AddIntegrationValueFlags(FlagSet& set, IntegrationFlags& flags) {
   return set.Positional("ENTRY", &flags.entry, kEntryHelp)
       .Positionals("SETTING", &flags.values, "KEY=VALUE; KEY= restores the default",
                    /*required=*/false)
+      .NoEnvironment()
       .Texts("--from-file", &flags.files, "KEY=PATH: read a secret or PEM from a file")
-      .Environment("")
       .Texts("--from-env", &flags.variables, "KEY=NAME: read a secret from a variable")
-      .Environment("")
-      .Bool("--replace", &flags.replace, "Reset the omitted keys, except for secrets")
-      .Environment("");
+      .Bool("--replace", &flags.replace, "Reset the omitted keys, except for secrets");
 }
 
 }  // namespace
@@ -169,9 +167,7 @@ void AddIntegrationVerbs(client::Verbs& verbs) {
                                      with_flags(RunIntegrationAdd)),
                            *flags)
       .Bool("--skip-test", &flags->skip_test, "Do not test the connection")
-      .Environment("")
       .Bool("--force", &flags->force, "Change it even if objects or events need it as it is")
-      .Environment("")
       .Footer(kIntegrationAddFooter);
   verbs.Add("integration list", "List the integrations with their health", RunIntegrationList)
       .Footer("Example: ballast integration list");
@@ -288,14 +284,11 @@ void AddWebhookVerbs(client::Verbs& verbs) {
           })
       .Positional("NAME", &flags->name, "1 to 64 letters, digits, hyphens and underscores")
       .Positional("URL", &flags->url, "The http or https URL to which events are posted")
+      .NoEnvironment()
       .String("--token-file", &flags->token_file, "File with a bearer token to send")
-      .Environment("")
       .String("--ca-file", &flags->ca_file, "PEM certificates to trust instead of the system's")
-      .Environment("")
       .String("--format", &flags->format, "Variant of the event record: minio or aws")
-      .Environment("")
       .Bool("--replace", &flags->replace, "Replace a webhook of this name, and keep its backlog")
-      .Environment("")
       .Footer("Example: ballast webhook add indexer http://localhost:8080/events");
   verbs
       .Add("webhook list", "List the webhooks and brokers with their buckets and backlog",

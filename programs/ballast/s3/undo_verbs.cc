@@ -259,26 +259,18 @@ void AddUndoVerbs(client::Verbs& verbs) {
           "undelete", "Restore deleted objects, or a deleted bucket with its objects",
           [flags](client::Command& command) { return RunUndelete(command, *flags); }, check)
       .Positional("BUCKET[/KEY]", &flags->target, "A bucket, a key, or a prefix that ends with /")
+      .NoEnvironment()
       .Bool("-r,--recursive", &flags->recursive, "Treat KEY as a prefix")
-      .Environment("")
       .String("--since", &flags->since, since_help)
-      .Environment("")
       .Bool("--last", &flags->last,
             "Only undo the last deletion, with all versions (default for a deleted bucket)")
-      .Environment("")
       .String("--id", &flags->id, "An earlier content of the key, as listed by 'ballast deleted'")
-      .Environment("")
       .Bool("--overwrite", &flags->overwrite, "Also restore keys that have another object now")
-      .Environment("")
       .Bool("--expired", &flags->expired, "Also restore what lifecycle rules removed")
-      .Environment("")
       .Bool("--all-versions", &flags->all_versions,
             "Restore every version of a key that has lost them all (default: the newest)")
-      .Environment("")
       .String("--bucket-id", &flags->bucket_id, bucket_id_help)
-      .Environment("")
       .Bool("--dry-run", &flags->dry_run, "List the changes without making them")
-      .Environment("")
       .Footer(
           "After an interruption, run it again.\nExample: ballast undelete photos/2026/ --since "
           "10m --dry-run");
@@ -390,15 +382,12 @@ void AddRewindVerb(client::Verbs& verbs) {
           [flags](client::Command& command) { return RunRewind(command, *flags); }, check)
       .Positional("BUCKET[/PREFIX]", &flags->target,
                   "The bucket, or the keys in it that start with PREFIX")
+      .NoEnvironment()
       .String("--to", &flags->to,
               "Time: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such as 90m or 2d")
-      .Environment("")
       .String("--snapshot", &flags->snapshot, "A snapshot of the bucket, instead of a time")
-      .Environment("")
       .Bool("--dry-run", &flags->dry_run, "List the changes without making them")
-      .Environment("")
       .Bool("--force", &flags->force, "Rewind even to a time before the bucket and all its objects")
-      .Environment("")
       .Footer(
           "A rewind can be undone by another. Without versioning, the time must be within the "
           "bucket's undo window.\n"
@@ -548,14 +537,12 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
            with_flags(RunViewAdd),
            [flags](const std::set<std::string>&) { return CheckViewMoment(*flags); })
       .Positional("NAME", &flags->name, "A bucket name that is not in use")
+      .NoEnvironment()
       .String("--of", &flags->bucket, "The bucket to show")
-      .Environment("")
       .Required()
       .String("--at", &flags->at,
               "Time: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such as 90m or 2d")
-      .Environment("")
       .String("--snapshot", &flags->snapshot, "A snapshot of the bucket, instead of a time")
-      .Environment("")
       .Footer(
           "The names BUCKET--at-20261224t180000z and BUCKET--snap-NAME work without this.\n"
           "Example: ballast view add photos-yesterday --of photos --at 1d");

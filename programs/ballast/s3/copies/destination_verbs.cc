@@ -165,36 +165,26 @@ absl::Status RunDestinationRemove(client::Command& command, const DestinationFla
 }
 
 FlagSet& AddDestinationFlags(FlagSet& set, DestinationFlags& flags, bool is_new) {
-  set.String("--key", &flags.key, "Access key id at the destination").Environment("");
+  set.NoEnvironment().String("--key", &flags.key, "Access key id at the destination");
   if (is_new) set.Required();
-  set.String("--secret-file", &flags.secret_file, "File with the secret of that key")
-      .Environment("");
+  set.String("--secret-file", &flags.secret_file, "File with the secret of that key");
   if (is_new) set.Required();
   return set
       .String("--ca-file", &flags.ca_file, "PEM certificates to trust instead of the system's")
-      .Environment("")
       .String("--region", &flags.region, "Region of the destination (default: us-east-1)")
-      .Environment("")
       .String("--bandwidth", &flags.bandwidth,
               "Bytes per second to send at most, such as 10MiB, or none")
-      .Environment("")
       .String("--proxy", &flags.proxy, "HTTP proxy to use: http[s]://HOST:PORT, or none")
-      .Environment("")
       .String("--proxy-credentials-file", &flags.proxy_credentials_file,
               "File with USER:PASSWORD for the proxy")
-      .Environment("")
       .Duration("--check-interval", &flags.check_interval,
                 "How often the copy is checked; 0s: never")
-      .Environment("")
       .Uint("--check-requests", &flags.check.requests, "Requests of the check in each interval")
-      .Environment("")
       .Bytes("--check-bytes", &flags.check.bytes, "Data that the check reads in each interval")
-      .Environment("")
       .Bool("--allow-plaintext", &flags.allow_plaintext,
             "Send encrypted objects and access keys over plain HTTP, and objects to another kind "
             "of store that "
-            "cannot encrypt")
-      .Environment("");
+            "cannot encrypt");
 }
 
 }  // namespace
@@ -232,11 +222,8 @@ void AddDestinationVerbs(client::Verbs& verbs) {
           .Environment("");
   AddDestinationFlags(set, *flags, /*is_new=*/false)
       .Bool("--probe", &flags->probe, "Test again which features it lacks")
-      .Environment("")
       .Bool("--no-plaintext", &flags->no_plaintext, "Withdraw --allow-plaintext")
-      .Environment("")
       .Bool("--no-ca-file", &flags->no_ca_file, "Trust the system's certificates again")
-      .Environment("")
       .Footer("Example: ballast destination set offsite --bandwidth 10MiB");
   verbs
       .Add("destination remove", "Remove a destination that no bucket uses",

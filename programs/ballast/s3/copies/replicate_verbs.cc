@@ -372,21 +372,16 @@ void AddReplicateVerbs(client::Verbs& verbs) {
       .Positional("DESTINATION[/BUCKET]", &flags->destination,
                   "The copy, by default of the same name; created if it is missing",
                   /*required=*/false)
+      .NoEnvironment()
       .Bool("--all", &flags->all, "Every bucket, also later ones")
-      .Environment("")
       .String("--remote-prefix", &flags->remote_prefix,
               "With --all: put this before the names of the remote buckets")
-      .Environment("")
       .Texts("--prefix", &flags->prefixes, "Only keys with this prefix; may be repeated")
-      .Environment("")
       .Bool("--only-new", &flags->only_new, "Do not copy existing objects")
-      .Environment("")
       .Bool("--permanent-deletes", &flags->permanent_deletes,
             "Also send deletions that destroy data at the destination")
-      .Environment("")
       .Bool("--bind-only", &flags->bind_only,
             "Set no rule, and let PutBucketReplication use the printed ARN")
-      .Environment("")
       .Footer(
           "Running it again replaces the rule; pending changes stay pending.\n"
           "Example: ballast replicate add photos offsite/photos-copy");

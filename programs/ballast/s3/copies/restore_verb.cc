@@ -253,19 +253,15 @@ void AddRestoreCopyVerb(client::Verbs& verbs) {
       .String("--destination", &arguments->endpoint.url, "URL of this store's S3 endpoint")
       .String("--destination-ca", &arguments->endpoint.ca_file,
               "PEM file of the authority that signed its certificate")
+      .NoEnvironment()
       .Bool("--dry-run", &options.dry_run, "Check the copy and report what would be restored")
-      .Environment("")
       .Bool("--with-deleted", &options.with_deleted,
             "Also restore what the source had deleted and the copy still has")
-      .Environment("")
       .Bool("--allow-incomplete", &options.allow_incomplete,
             "Restore the rest of an incomplete copy")
-      .Environment("")
       .String("--generation", &arguments->generation,
               "Take identities and settings from an earlier description")
-      .Environment("")
       .Uint("--parallel", &options.parallel, "Keys to copy at a time")
-      .Environment("")
       .Footer(
           "Run it again to resume.\n"
           "Example: ballast replicate restore https://s3.example.net --sealing-key sealing.key "

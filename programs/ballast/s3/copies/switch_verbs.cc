@@ -100,18 +100,13 @@ FlagSet& AddSwitchFlags(FlagSet& set, SwitchFlags& flags) {
   return set
       .Positional("DESTINATION", &flags.destination, "The copy, if there are several",
                   /*required=*/false)
+      .NoEnvironment()
       .String("--key", &flags.key, "An administrator's access key id at the copy; not stored")
-      .Environment("")
       .String("--secret-file", &flags.secret_file, "File with the secret of that key")
-      .Environment("")
       .String("--url", &flags.url, "S3 address at which the copy reaches this store; remembered")
-      .Environment("")
       .String("--ca-file", &flags.ca_file, "PEM certificates that the copy trusts for --url")
-      .Environment("")
       .Bool("--dry-run", &flags.dry_run, "Only check, and list the steps")
-      .Environment("")
-      .Bool("--cancel", &flags.cancel, "End an unfinished run; writes stay where they were")
-      .Environment("");
+      .Bool("--cancel", &flags.cancel, "End an unfinished run; writes stay where they were");
 }
 
 }  // namespace

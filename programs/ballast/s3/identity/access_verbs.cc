@@ -77,18 +77,14 @@ void AddExplainAccessVerb(client::Verbs& verbs) {
       .Positional("ACTION", &question->operation,
                   "An operation such as HeadObject, or an action such as s3:GetObject")
       .Positional("RESOURCE", &question->resource, "BUCKET or BUCKET/KEY", false)
+      .NoEnvironment()
       .String("--user", &question->user, "The user who asks (default: an anonymous client)")
-      .Environment("")
       .String("--key", &question->access_key,
               "The id of the access key that signs, with its limits")
-      .Environment("")
       .Secret("--session-token", &question->token, "The token, if --key is that of a session")
-      .Environment("")
       .String("--version-id", &question->version, "The version that the request names")
-      .Environment("")
       .Texts("--context", &question->conditions,
              "A condition key of the request, as KEY=VALUE; may be repeated")
-      .Environment("")
       .Footer(
           "Example: ballast explain access GetObject photos/a.jpg --user alice --context "
           "aws:SourceIp=10.0.0.7");
@@ -264,21 +260,16 @@ void AddUserVerbs(client::Verbs& verbs) {
                        : absl::OkStatus();
           })
       .Positional("NAME", &user->name, "1 to 128 letters, digits and -_.@+$; also the id in ACLs")
+      .NoEnvironment()
       .String("--display-name", &user->display_name, "Shown in ACLs and listings (default: NAME)")
-      .Environment("")
       .String("--email", &user->email, "Address by which ACLs may name the user")
-      .Environment("")
       .Bool("--create-buckets", &user->creates_buckets, "Allow the user to create and own buckets")
-      .Environment("")
       .Secret("--secret", secret.get(),
               "Also create an access key with this secret, whose id is NAME")
-      .Environment("")
       .Bool("--manage-keys", &user->manages_keys,
             "Allow the user to manage access keys of their own (default: only with --minio-rules)")
-      .Environment("")
       .Bool("--minio-rules", &user->minio_rules,
             "Decide the user's requests as MinIO does: by the user's policies alone")
-      .Environment("")
       .Footer("Example: ballast user create alice --create-buckets");
   verbs.Add("user list", "List the users and their buckets", RunUserList)
       .Footer("Example: ballast user list");

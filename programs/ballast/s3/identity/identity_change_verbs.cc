@@ -152,31 +152,23 @@ void AddIdentityChangeVerbs(client::Verbs& verbs) {
       .Positional("NAME", &user->target, "The user")
       .Footer("Example: ballast user show alice");
   AddChanges(verbs, "user", user, RunUserSet)
+      .NoEnvironment()
       .String("--display-name", &user->name, "Shown in ACLs and listings")
-      .Environment("")
       .Secret("--secret", &user->secret,
               "Of the access key whose id is NAME, which is created if missing")
-      .Environment("")
       .String("--create-buckets", &user->create_buckets, "yes or no: may create and own buckets")
-      .Environment("")
       .String("--manage-keys", &user->manage_keys, "yes or no: may manage access keys of their own")
-      .Environment("")
       .String("--minio-rules", &user->minio_rules, "yes or no: requests are decided as MinIO does")
-      .Environment("")
       .Footer("Example: ballast user set alice --manage-keys yes");
   const auto key = std::make_shared<ChangeFlags>();
   AddChanges(verbs, "key", key, RunKeySet)
+      .NoEnvironment()
       .String("--name", &key->name, "A name for people")
-      .Environment("")
       .String("--description", &key->description, "What the key is for")
-      .Environment("")
       .String("--policy", &key->policy, "File with a policy that narrows the key; none removes it")
-      .Environment("")
       .String("--expires", &key->expires,
               "A duration such as 12h or 90d, a date, an RFC 3339 time, or never")
-      .Environment("")
       .Secret("--secret", &key->secret, "A new secret, which also ends the key's sessions")
-      .Environment("")
       .Footer("Example: ballast key set GZ3KQ5XN7M2DPA4RWT6B --expires 90d");
 }
 

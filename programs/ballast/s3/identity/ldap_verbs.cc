@@ -258,39 +258,34 @@ void AddOpenIdVerbs(client::Verbs& verbs) {
       "openid add", "Add a provider for the console's login and for STS, and print its role",
       [flags](client::Command& command) { return RunOpenIdAdd(command, *flags); },
       [flags](const std::set<std::string>&) { return CheckOpenIdFlags(*flags); });
-  add.Positional("NAME", request.mutable_name(),
-                 "1 to 64 letters, digits, hyphens and underscores");
-  const auto text = [&add](const char* name, auto* value, const char* help) {
-    add.String(name, value, help).Environment("");
-  };
-  text("--config-url", request.mutable_config_url(), "URL of the provider's discovery document");
-  text("--issuer", request.mutable_issuer(),
-       "The tokens' issuer, with --jwks-file, or if the discovery document names another");
-  text("--jwks-file", &flags->jwks_file, "File with the issuer's public keys");
-  text("--ca-file", &flags->ca_file, "PEM certificates to trust besides the system's");
-  text("--client-id", request.mutable_client_id(),
-       "The store's client id, which is the tokens' audience");
-  text("--client-secret-file", &flags->secret_file, "File with the client secret");
-  text("--redirect-uri", request.mutable_redirect_uri(),
-       "The console's URL followed by /oauth_callback; turns on its login");
-  text("--display-name", request.mutable_display_name(), "The provider's name on the login page");
-  text("--scopes", &flags->scopes,
-       "Scopes of a login, separated by commas (default: openid,profile,email)");
-  text("--policy-claim", request.mutable_policy_claim(),
-       "The claim that names policies (default: policy)");
-  text("--groups-claim", request.mutable_groups_claim(), "A claim that names groups");
-  text("--role-policy", &flags->role_policies,
-       "Policies for every accepted token instead of a claim, separated by commas");
-  add.Texts("--require", &flags->conditions,
-            "CLAIM=PATTERN that a token must match, with * and ?; repeat a claim for alternatives")
-      .Environment("")
+  add.Positional("NAME", request.mutable_name(), "1 to 64 letters, digits, hyphens and underscores")
+      .NoEnvironment()
+      .String("--config-url", request.mutable_config_url(),
+              "URL of the provider's discovery document")
+      .String("--issuer", request.mutable_issuer(),
+              "The tokens' issuer, with --jwks-file, or if the discovery document names another")
+      .String("--jwks-file", &flags->jwks_file, "File with the issuer's public keys")
+      .String("--ca-file", &flags->ca_file, "PEM certificates to trust besides the system's")
+      .String("--client-id", request.mutable_client_id(),
+              "The store's client id, which is the tokens' audience")
+      .String("--client-secret-file", &flags->secret_file, "File with the client secret")
+      .String("--redirect-uri", request.mutable_redirect_uri(),
+              "The console's URL followed by /oauth_callback; turns on its login")
+      .String("--display-name", request.mutable_display_name(),
+              "The provider's name on the login page")
+      .String("--scopes", &flags->scopes,
+              "Scopes of a login, separated by commas (default: openid,profile,email)")
+      .String("--policy-claim", request.mutable_policy_claim(),
+              "The claim that names policies (default: policy)")
+      .String("--groups-claim", request.mutable_groups_claim(), "A claim that names groups")
+      .String("--role-policy", &flags->role_policies,
+              "Policies for every accepted token instead of a claim, separated by commas")
+      .Texts("--require", &flags->conditions,
+             "CLAIM=PATTERN that a token must match, with * and ?; repeat a claim for alternatives")
       .Bool("--any-subject", &flags->any_subject, "Allow --role-policy without --require")
-      .Environment("")
       .Bool("--claim-userinfo", &flags->claim_userinfo,
             "Also take claims from the userinfo endpoint")
-      .Environment("")
       .Bool("--replace", &flags->replace, "Replace a provider of this name, and keep its users")
-      .Environment("")
       .Footer(
           "Example: ballast openid add sso --client-id ballast --config-url "
           "https://id.example.com/.well-known/openid-configuration");

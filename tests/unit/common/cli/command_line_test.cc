@@ -277,6 +277,24 @@ TEST(CommandLineTest, AFlagMayNameItsVariable) {
   EXPECT_THAT(cluster, ElementsAre("a:1", "b:2"));
 }
 
+TEST(CommandLineTest, FlagsAfterNoEnvironmentHaveNoVariable) {
+  std::string first;
+  std::string second;
+  CommandLine line("tool", "A tool.", "BALLAST_TESTTOOL");
+  line.global()
+      .String("--first", &first, "A text.")
+      .NoEnvironment()
+      .String("--second", &second, "A text.");
+  setenv("BALLAST_TESTTOOL_FIRST", "1", 1);
+  setenv("BALLAST_TESTTOOL_SECOND", "2", 1);
+  const auto outcome = line.Parse({});
+  unsetenv("BALLAST_TESTTOOL_FIRST");
+  unsetenv("BALLAST_TESTTOOL_SECOND");
+  ASSERT_TRUE(outcome.proceed) << outcome.text;
+  EXPECT_EQ(first, "1");
+  EXPECT_EQ(second, "");
+}
+
 TEST(ParseBytesTest, KnowsUnitsAndBounds) {
   uint64_t bytes = 0;
   EXPECT_TRUE(ParseBytes("4096", &bytes) && bytes == 4096);
