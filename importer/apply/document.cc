@@ -409,7 +409,7 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   bucket.tags = ReadTagging(fields);
   bucket.cors = ReadRules(fields, "cors", "CORSConfiguration", AddCorsRule, s3::CheckCors);
   bucket.lifecycle = ReadRules(fields, "lifecycle", "LifecycleConfiguration", AddLifecycleRule,
-                               s3::CheckLifecycle);
+                               [](pugi::xml_node rules) { return s3::CheckLifecycle(rules); });
   if (const auto owner = fields.Text("owner")) bucket.owner = {*owner, fields.LineOf("owner")};
   if (const auto limits = ReadLimits(fields)) bucket.limits = {*limits, fields.LineOf("limits")};
   if (auto word = fields.Keyword("compression", {"true", "false", "default"})) {
