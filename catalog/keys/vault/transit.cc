@@ -362,7 +362,7 @@ absl::Status KeyProblem(const Session& session, const std::string& key, absl::st
 absl::StatusOr<Reply> CallEngine(Session& session, absl::string_view operation,
                                  const std::string& key, const std::optional<Fields>& fields) {
   if (const std::string& problem = session.settings().problem; !problem.empty()) {
-    return absl::UnavailableError(problem);
+    return VaultError(absl::StatusCode::kUnavailable, problem);
   }
   if (!IsTransitKeyName(key)) return KeyProblem(session, key, "has an invalid name");
   return session.Call(absl::StrCat(session.settings().mount, "/", operation, "/", key), fields);

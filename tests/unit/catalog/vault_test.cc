@@ -19,6 +19,15 @@ absl::StatusOr<Settings> SettingsWith(const std::string& key, const std::string&
 
 SteadyTime At(int seconds) { return SteadyTime() + absl::Seconds(seconds); }
 
+TEST(VaultKeyErrorTest, AnInvalidEntryIsNoOutageOfTheStore) {
+  Settings invalid;
+  invalid.entry = "kms_vault";
+  invalid.problem = "kms_vault: endpoint is missing";
+  const absl::Status status = Transit(invalid).Decrypt("key", "label", "vault:v1:AA==").status();
+  EXPECT_TRUE(absl::IsUnavailable(status)) << status;
+  EXPECT_EQ(AsKeyError(status), absl::FailedPreconditionError(invalid.problem));
+}
+
 TEST(VaultSettingsTest, HasDefaults) {
   const Settings settings = SettingsWith("extra_keys", "a, b").value();
   EXPECT_EQ(settings.endpoint, "https://vault.test");
