@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "catalog/records/envelope.h"
 #include "common/base/status_macros.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
@@ -122,7 +123,8 @@ absl::Status CheckSealingKeys(FileSystem& fs, const std::vector<std::string>& di
 
 std::optional<client::SealedSecret> SampleOf(absl::string_view key, absl::string_view value) {
   if (!absl::StartsWith(key, kAccessKeysPrefix)) return std::nullopt;
-  return client::SealedSecretIn(key, value);
+  const absl::StatusOr<client::Envelope> envelope = client::DecodeEnvelope(value);
+  return envelope.ok() ? client::SealedSecretIn(key, envelope->body) : std::nullopt;
 }
 
 std::optional<client::SealedSecret> FindSample(const master::Shard& shard) {

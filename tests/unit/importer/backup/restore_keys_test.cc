@@ -130,6 +130,7 @@ TEST_F(RestoreKeysTest, WithoutAnAuthorityTheKeyThatOpensAnAccessKeyBecomesCurre
   const std::string name = ".ballast/access_keys/id";
   EXPECT_EQ(CurrentAfterRestore(SampleOf(name, record(first_))), first_);
   EXPECT_EQ(CurrentAfterRestore(SampleOf(name, R"({"scoped":)" + record(second_) + "}")), second_);
+  EXPECT_EQ(CurrentAfterRestore(SampleOf(name, "ballast-record 13\n" + record(first_))), first_);
   EXPECT_FALSE(SampleOf("bucket/id", record(first_)).has_value());
   for (const char* other :
        {"", "[]", R"({"secret":"plain"})", R"({"scoped":1})", R"({"sealed_secret":1})"}) {
