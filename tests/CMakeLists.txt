@@ -19,7 +19,7 @@ if(NOT BALLAST_SANITIZE)
     COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/scripts/admin_schema.py --check)
 endif()
 
-# What tests/e2e/install/emulated_unit_test.py runs of a build for another architecture.
+# What tests/e2e/install/release/emulated_unit_test.py runs of a build for another architecture.
 if(CMAKE_CROSSCOMPILING)
   get_property(emulated GLOBAL PROPERTY BALLAST_EMULATED_TESTS)
   add_custom_target(emulated_tests)

@@ -123,7 +123,7 @@ class Tree:
     def loop(self):
         source = next((self.folder / "services/master").rglob(EDITED))
         wanted = EDITED.replace(".cc", "_test.cc")
-        lists = "".join(path.read_text() for path in (self.folder / "tests/unit/services/master").rglob("CMakeLists.txt"))
+        lists = "".join(path.read_text() for path in (self.folder / "tests/unit").rglob("CMakeLists.txt"))
         test = next(match.group(1) for match in re.finditer(r"ballast_test\((\w+)([^)]*)\)", lists)
                     if wanted in match.group(2))
         self.build([f"dev {test}"])

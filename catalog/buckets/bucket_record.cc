@@ -28,7 +28,7 @@
 
 namespace ballast::s3 {
 
-// The stored form of a bucket (gateway/s3/README.md).
+// The stored form of a bucket (catalog/README.md).
 
 namespace {
 

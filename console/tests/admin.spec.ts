@@ -7,7 +7,7 @@ import { editResponses } from "./support/admin";
 import { expect, test } from "./support/fixtures";
 
 test("the states of copies have the wording of ballast explain", async () => {
-  const source = await readFile(new URL("../../client/admin/status_words.cc", import.meta.url), "utf8");
+  const source = await readFile(new URL("../../client/health/findings.cc", import.meta.url), "utf8");
   const rows = [...source.matchAll(/CopyWording\{([^}]*)\}/g)].map(([, row]) => JSON.parse(`[${row}]`));
   expect(copyWordings).toEqual(rows);
 });

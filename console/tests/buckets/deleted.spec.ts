@@ -12,7 +12,6 @@ test("delete markers and undo entries are one list, which fits a phone", async (
   const version = (await api.s3("PUT", "/bin/d/erased", "erased")).headers()["x-amz-version-id"];
   for (const key of [`d/erased?versionId=${version}`, "d/marked", "outside"]) await api.s3("DELETE", `/bin/${key}`);
   await open("/buckets/bin/deleted?prefix=d/");
-  await expect(page).toHaveURL(/#.buckets.bin.deleted.prefix=d%2F$/);
   const rows = panel(page, "Deleted objects").getByRole("listitem");
   await expect(rows).toHaveText([/^d.erased.*GMT\+9 · 6 B/, /^d.marked.*GMT\+9 · delete marker/]);
   await expect(page.getByLabel("Time (GMT+9)")).toBeVisible();

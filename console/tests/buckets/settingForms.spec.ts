@@ -7,7 +7,7 @@ import { button, dialog, fillBucket, panel, read } from "./helpers";
 const SET_BY_THE_STORE = ["lifetime", "promotion", "namesakes", "pending rules"];
 
 test("every setting in the server's table has a form", async ({ page, open, api }) => {
-  const table = await readFile(new URL("../../../gateway/s3/model/setting_table.cc", import.meta.url), "utf8");
+  const table = await readFile(new URL("../../../catalog/documents/setting_table.cc", import.meta.url), "utf8");
   const names = [...table.matchAll(/\{\.name = "([^"]+)"/g)].map(([, name]) => name);
   await fillBucket(api, "formed", [], { "x-amz-bucket-object-lock-enabled": "true" });
   const found = new Set(SET_BY_THE_STORE);
