@@ -9,7 +9,6 @@ from cluster_case import CALL_SECONDS
 from conda_tools import find, needs
 from minio_admin_case import ROOT, AdminCase, Store
 from polling import poll_until
-from s3_errors import error_code
 
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 
@@ -39,7 +38,7 @@ class RemoteTargetsTest(AdminCase):
         before = self.destinations()
         for fields in ({"replicationSync": True}, {"targetbucket": "routes"}, {"type": "ilm"}, {"credentials": 7},
                        {"credentials": {"accessKey": ROOT[0], "secretKey": "wrong"}}, {"endpoint": "a/b"}):
-            self.assertEqual(error_code(self.set_target, **fields), 400)
+            self.assert_refused(400, self.set_target, **fields)
         self.assertEqual(self.destinations(), before)
         arn = self.set_target()
         self.assertEqual(self.set_target(), arn)
@@ -49,9 +48,9 @@ class RemoteTargetsTest(AdminCase):
                          [arn, self.address, {"accessKey": ROOT[0]}, 1000])
 
         user = self.root.add_user("ordinary", "readwrite")
-        self.assertEqual(error_code(self.set_target, user), 403)
-        self.assertEqual(error_code(user.call, "GET", "list-remote-targets", bucket="routes"), 403)
-        self.assertEqual(error_code(user.call, "DELETE", "remove-remote-target", bucket="routes", arn=arn), 403)
+        self.assert_refused(403, self.set_target, user)
+        self.assert_refused(403, user.call, "GET", "list-remote-targets", bucket="routes")
+        self.assert_refused(403, user.call, "DELETE", "remove-remote-target", bucket="routes", arn=arn)
         rule = (f"<ReplicationConfiguration><Rule><Status>Disabled</Status><Destination><Bucket>{arn}</Bucket>"
                 "</Destination></Rule></ReplicationConfiguration>")
         self.assertEqual(user.send("PUT", "/routes?replication=", rule.encode()).status, 200)
@@ -64,7 +63,7 @@ class RemoteTargetsTest(AdminCase):
                          "XMinioAdminRemoteRemoveDisallowed")
         user.send("DELETE", "/routes?replication=")
         self.root.call(*remove, bucket="routes", arn=arn)
-        self.assertEqual(error_code(self.root.call, *remove, bucket="routes", arn=arn), 404)
+        self.assert_refused(404, self.root.call, *remove, bucket="routes", arn=arn)
         self.assertEqual(self.destinations(), before)
         self.assertNotIn(ROOT[1], self.store.log.read_text())
 
