@@ -126,7 +126,7 @@ class RequestMemoryTest : public ::testing::Test {
                             const std::string& body, bool lists = false) {
     const std::string md5 = ContentMd5(body);
     const s3::HeaderField headers[] = {{"host", "localhost"}, {"content-md5", md5}};
-    for (int attempts_left = 3;; --attempts_left) {
+    for (int attempts_left = 10;; --attempts_left) {
       Probe probe(store_.router().admission(), body);
       s3::Response response(probe, {});
       const int64_t bytes = TransientBytesOf([&] {

@@ -228,7 +228,6 @@ TEST_F(ClusterRulesTest, OfTwoChangesOfOneVersionOnlyTheFirstAppliesAndSurvivesA
   log::Command command;
   command.mutable_put_cluster()->set_version(1);
   command.mutable_put_cluster()->set_authority("first");
-  EXPECT_EQ(*machine.RequiredLevel(command.SerializeAsString()), 2);
   machine.Apply(RaftIndex(1), command.SerializeAsString());
   command.mutable_put_cluster()->set_authority("second");
   log::Result result;

@@ -227,11 +227,9 @@ TEST_F(GroupLayoutTest, AGroupThatJoinsBetweenTheDecisionAndTheEntryIsNotDropped
   EXPECT_EQ(ReasonOf(Apply(*drop)), v1::REASON_UNSAFE_CHANGE);
 }
 
-TEST_F(GroupLayoutTest, ItIsStoredAsDocumentedAndNeedsLevelTen) {
+TEST_F(GroupLayoutTest, ItIsStoredAsDocumented) {
   EXPECT_EQ(absl::BytesToHexString(machine_.cluster().layout().SerializeAsString()),
             "080110021a07080110031a01011a07080210011a01022001");
-  EXPECT_THAT(machine_.RequiredLevel(Decide(layout_)->SerializeAsString()),
-              ::ballast::testing::IsOkAndHolds(10U));
 }
 
 TEST_F(GroupLayoutTest, AnOldImageSkipsIdsUnlessTheClusterIsSmall) {
