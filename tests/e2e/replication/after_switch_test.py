@@ -37,6 +37,7 @@ class AfterSwitchTest(RestoreCase):
         home.s3.put_object(Bucket="site", Key="key", Body=b"later")
         home.wait()
         home.kill()
+        new.run("confirm-copy")
         for destination in ("offsite", self.away.directory.name):
             new.run("replicate", "add", "--all", destination)
 

@@ -346,7 +346,7 @@ class SwitchTest(WholeStoreCase):
             new.create_bucket(command, versioned=False)
             new.wait()
             for key in (f"loose-{command}", f"logs/{command}"):
-                old.run("put", os.path.abspath(__file__), key)
+                old.run("put", "--no-bucket", os.path.abspath(__file__), key)
             for bucket in ("plain", command):
                 self.assertEqual(error_code(old.s3.put_object, Bucket=bucket, Key="late"), "StoreMoved")
         self.assertIn("loose-switch", home.run("ls"))
