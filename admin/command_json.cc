@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/command_json.h"
 
+#include <algorithm>
+#include <optional>
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "admin/message_json.h"
 #include "admin/views.h"
@@ -14,9 +18,6 @@
 #include "protos/master_service.pb.h"
 #include "protos/protection.pb.h"
 #include "protos/shardctl_service.pb.h"
-#include <algorithm>
-#include <optional>
-#include <utility>
 
 namespace ballast::admin {
 namespace {

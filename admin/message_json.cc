@@ -3,6 +3,10 @@
 
 #include <google/protobuf/unknown_field_set.h>
 
+#include <limits>
+#include <utility>
+#include <vector>
+
 #include "absl/functional/function_ref.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
@@ -14,9 +18,6 @@
 #include "common/types/ids.h"
 #include "common/types/objects/key.h"
 #include "protos/errors.pb.h"
-#include <limits>
-#include <utility>
-#include <vector>
 
 namespace ballast::admin {
 namespace {

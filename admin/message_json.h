@@ -3,12 +3,13 @@
 
 #include "admin/contract.h"
 
+#include <nlohmann/json.hpp>
+#include <string>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "protos/admin_cluster.pb.h"
-#include <nlohmann/json.hpp>
-#include <string>
 
 // The JSON form of messages (docs/reference/admin_api.md#json). Unlike that of Protocol Buffers, it has
 // 64-bit numbers as numbers, bytes as text, and a `handle` or `crc32c` in hexadecimal. Pure.

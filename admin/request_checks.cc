@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/request_checks.h"
 
+#include <algorithm>
+#include <optional>
+#include <utility>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -9,9 +13,6 @@
 #include "common/cli/command_line.h"
 #include "common/types/limits.h"
 #include "protos/protection.pb.h"
-#include <algorithm>
-#include <optional>
-#include <utility>
 
 namespace ballast::admin {
 

@@ -3,6 +3,9 @@
 
 #include "admin/contract.h"
 
+#include <cstdint>
+#include <string>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -10,8 +13,6 @@
 #include "protos/admin_cluster.pb.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/shardctl_service.pb.h"
-#include <cstdint>
-#include <string>
 
 // Checks of requests that need no cluster, so that `ballast` can make them before it connects. Errors are
 // INVALID_ARGUMENT. Pure.

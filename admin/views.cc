@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/views.h"
 
+#include <algorithm>
+#include <map>
+#include <set>
+
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
@@ -12,9 +16,6 @@
 #include "client/health/findings.h"
 #include "protos/master_status.pb.h"
 #include "protos/protection.pb.h"
-#include <algorithm>
-#include <map>
-#include <set>
 
 namespace ballast::admin {
 namespace {

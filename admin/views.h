@@ -3,6 +3,10 @@
 
 #include "admin/contract.h"
 
+#include <cstdint>
+#include <string>
+#include <vector>
+
 #include "catalog/identity/access_keys.h"
 #include "client/admin/maintenance_client.h"
 #include "client/admin/redundancy.h"
@@ -13,9 +17,6 @@
 #include "protos/admin_machines.pb.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/shardctl_service.pb.h"
-#include <cstdint>
-#include <string>
-#include <vector>
 
 // Between the results of the client library and the responses of the admin service. Pure.
 

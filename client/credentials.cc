@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/credentials.h"
 
+#include <cstdlib>
+#include <optional>
+#include <system_error>
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "client/admin/local_channel.h"
 #include "common/base/status_macros.h"
@@ -11,10 +16,6 @@
 #include "common/rpc/trust/process_security.h"
 #include "common/security/security_directory.h"
 #include "protos/cluster_service.pb.h"
-#include <cstdlib>
-#include <optional>
-#include <system_error>
-#include <utility>
 
 namespace ballast::client {
 namespace {

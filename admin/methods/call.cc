@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/methods/call.h"
 
+#include <utility>
+
 #include "absl/algorithm/container.h"
 #include "admin/methods/buckets/snapshots.h"
 #include "admin/methods/cluster/rotation.h"
@@ -8,7 +10,6 @@
 #include "common/base/check.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
-#include <utility>
 
 namespace ballast::admin {
 namespace {

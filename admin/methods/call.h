@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -16,11 +22,6 @@
 #include "common/base/status_macros.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "s3/observe/tracer.h"
-#include <functional>
-#include <map>
-#include <optional>
-#include <string>
-#include <vector>
 
 namespace ballast::s3 {
 struct EndpointOptions;

@@ -7,6 +7,12 @@
 #include <grpcpp/impl/codegen/proto_utils.h>
 #include <grpcpp/impl/codegen/server_callback_handlers.h>
 
+#include <array>
+#include <atomic>
+#include <thread>
+#include <utility>
+#include <vector>
+
 #include "absl/strings/str_cat.h"
 #include "admin/contract.h"
 #include "admin/message_json.h"
@@ -20,11 +26,6 @@
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
 #include "protos/errors.pb.h"
-#include <array>
-#include <atomic>
-#include <thread>
-#include <utility>
-#include <vector>
 
 namespace ballast::gateway_rpc {
 namespace {

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <string>
+
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "admin/objects/blocking_service.h"
 #include "client/public/client.h"
-#include <cstdint>
-#include <string>
 
 namespace ballast::s3 {
 class Router;

@@ -4,9 +4,10 @@
 #include <array>
 #include <cstddef>
 
+#include <string>
+
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include <string>
 
 // The table of what an object carries besides its bytes, and of what each path does with it. A new
 // attribute is one row in object_attributes.cc. Pure.

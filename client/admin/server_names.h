@@ -5,10 +5,11 @@
 #include <string>
 #include <vector>
 
+#include <set>
+
 #include "absl/status/statusor.h"
 #include "protos/maintenance.pb.h"
 #include "protos/shardctl_service.pb.h"
-#include <set>
 
 // How people call chunk servers. Pure.
 

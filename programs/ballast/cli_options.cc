@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballast/cli_options.h"
 
+#include <set>
+
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
@@ -9,7 +11,6 @@
 #include "common/cli/command_line.h"
 #include "common/types/cluster/shard_config.h"
 #include "programs/ballast/verbs.h"
-#include <set>
 
 namespace ballast::client {
 

@@ -39,7 +39,8 @@ class LintTest(unittest.TestCase):
             self.assertIn(finding, done.stdout)
 
     def test_an_export_selects_new_sources_and_scripts(self):
-        for name in ("dev", "common/raft/storage/wal.cc", "common/raft/new.cc", "tests/new.py", "postinst", "build/gen.cc"):
+        for name in ("dev", "common/raft/storage/wal.cc", "common/raft/new.cc", "tests/new.py", "postinst",
+                     "build/gen.cc"):
             self.write(name, "#!/bin/sh\n")
         self.write("README.md", "text\n")
         self.assertEqual(new_files(self.directory), ["common/raft/new.cc", "postinst", "tests/new.py"])

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/methods/call.h"
 
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -12,10 +17,6 @@
 #include "catalog/keys/wrapped_nodes.h"
 #include "common/base/status_macros.h"
 #include "protos/admin_s3.pb.h"
-#include <optional>
-#include <string>
-#include <utility>
-#include <vector>
 
 namespace ballast::admin {
 namespace {

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <string>
+
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -21,7 +23,6 @@
 #include "protos/errors.pb.h"
 #include "protos/protection.pb.h"
 #include "protos/shardctl_service.pb.h"
-#include <string>
 
 namespace ballast::admin {
 namespace {

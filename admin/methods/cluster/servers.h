@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
+
 #include "absl/status/statusor.h"
 #include "admin/methods/call.h"
 #include "client/admin/server_names.h"
 #include "protos/shardctl_service.pb.h"
-#include <string>
 
 namespace ballast::admin {
 

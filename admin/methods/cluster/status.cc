@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/methods/call.h"
 
+#include <algorithm>
+#include <future>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_split.h"
@@ -45,12 +52,6 @@
 #include "protos/versions.pb.h"
 #include "replication/progress.h"
 #include "s3/observe/tracer.h"
-#include <algorithm>
-#include <future>
-#include <map>
-#include <string>
-#include <utility>
-#include <vector>
 
 namespace ballast::admin {
 namespace {

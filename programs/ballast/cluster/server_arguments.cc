@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballast/cluster/server_arguments.h"
 
+#include <filesystem>
+
 #include "absl/strings/strip.h"
 #include "admin/views.h"
 #include "client/admin/server_names.h"
 #include "common/base/status_macros.h"
 #include "protos/admin_cluster.pb.h"
-#include <filesystem>
 
 namespace ballast::client {
 

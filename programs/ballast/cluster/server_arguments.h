@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
+
 #include "absl/status/statusor.h"
 #include "catalog/protocol/request.h"
 #include "programs/ballast/command.h"
 #include "protos/shardctl_service.pb.h"
-#include <string>
 
 namespace ballast::client {
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include <set>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"

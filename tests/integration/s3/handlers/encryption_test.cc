@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <set>
+
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "client/public/client.h"
 #include "s3/body/checksum.h"
 #include "tests/integration/s3/handlers/handler_case.h"
-#include <set>
 
 namespace ballast::harness {
 namespace {

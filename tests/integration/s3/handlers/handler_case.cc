@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/integration/s3/handlers/handler_case.h"
+
 #include "common/base/rng.h"
 
 namespace ballast::harness {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
 #include <vector>
+
 #include "services/master/maintenance/reclaimable_space.h"
 #include "tests/unit/services/master/redundancy/object_world.h"
 
