@@ -142,9 +142,10 @@ absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
   traits.suspended = status == s3::kVersioningSuspended;
   if (std::string id = HeaderOf(reply->headers, s3::kBucketIdHeader); IsBucketId(id)) {
     // It would drop the ACLs, and so could publish private objects.
-    if (!reply->headers.contains(s3::kEntriesHeader))
+    if (!reply->headers.contains(s3::kEntriesHeader)) {
       return absl::FailedPreconditionError(
           "the destination must be upgraded to version 1.1 or later");
+    }
     traits.bucket_id = std::move(id);
     to_ballast_ = true;
     traits.takes_ciphertext = reply->headers.contains(s3::kCiphertextHeader);

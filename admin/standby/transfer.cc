@@ -261,9 +261,10 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   ASSIGN_OR_RETURN(SourceRecords records, ReadSourceRecords(client, go_on, result.warnings));
   auto& [stored, lacking, all_buckets, removed_keys] = records;
   result.identities = RecordPathsOf(stored);
-  if (stored.lacks_mappings)
+  if (stored.lacks_mappings) {
     result.warnings.emplace_back(
         "LDAP mappings are left out: a record that they need cannot be read");
+  }
   std::set<EntryName> unreadable;
   for (const std::string& name : lacking.policies) unreadable.insert({Kind::kPolicy, name});
   for (const std::string& name : lacking.groups) unreadable.insert({Kind::kGroup, name});
