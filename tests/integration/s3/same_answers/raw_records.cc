@@ -60,9 +60,12 @@ void ChangeRecord(TestStore& store, const v1::ObjectInfo& object,
       metadata.emplace_back(entry.name(), entry.value());
   }
   RequireOk(client::RepeatOnConflict([&]() -> absl::Status {
-    ASSIGN_OR_RETURN(client::Records::Record record, records.Read(object.key()));
-    change(record.text);
-    return records.Store(object.key(), record.text, record.generation, metadata).status();
+    absl::StatusOr<client::Records::Record> record = records.Read(object.key());
+    // A background job may have removed it since the listing.
+    if (absl::IsNotFound(record.status())) return absl::OkStatus();
+    RETURN_IF_ERROR(record.status());
+    change(record->text);
+    return records.Store(object.key(), record->text, record->generation, metadata).status();
   }));
 }
 
