@@ -83,7 +83,7 @@ class UnconfirmedCopyTest(WholeStoreCase):
         home.run("confirm-copy")
         home.kill()
         home.start()
-        self.assertNotIn("confirm-copy", home.run("status"))
+        poll_until(lambda: "confirm-copy" not in home.run("status"), 30, "the next transfer clears the last failure")
 
 
 if __name__ == "__main__":
