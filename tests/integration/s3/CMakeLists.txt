@@ -2,6 +2,7 @@
 ballast_library(store_harness SOURCES actor.cc store_harness.cc DEPS ballastd_store GTest::gmock)
 target_compile_options(store_harness PRIVATE -O0)
 add_subdirectory(handlers)
+add_subdirectory(documents)
 add_subdirectory(same_answers)
 
 ballast_test(s3_rules_test LABEL integration TIMEOUT 1200

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/integration/s3/handlers/handler_case.h"
+
+namespace ballast::harness::documents {
+
+using Pairs = std::vector<std::pair<std::string, std::string>>;
+
+// An empty `code` matches any.
+::testing::Matcher<Reply> IsError(int status, const std::string& code = "");
+// Invalid or not implemented.
+::testing::Matcher<Reply> IsRejected();
+
+std::string Repeated(const std::string& text, size_t times);
+// <root><item>...</item><item>...</item></root>
+std::string XmlList(const std::string& root, const std::string& item, const Strings& contents);
+std::string TaggingOf(const Pairs& tags);
+std::string LifecycleOf(const Strings& rules);
+// Resolves the references that the endpoint writes into XML text.
+std::string Unescaped(const std::string& text);
+
+Strings KeysIn(const Actor& actor, const std::string& bucket);
+
+// Signature Version 4 as of now, for the requests that an Actor does not sign.
+class Signer {
+ public:
+  explicit Signer(const Actor& actor);
+
+  static constexpr char kAlgorithm[] = "AWS4-HMAC-SHA256";
+  const std::string& time() const { return time_; }
+  std::string Credential() const;
+  std::string SignText(const std::string& text) const;
+  std::string SignRequest(const std::string& canonical_request) const;
+
+ private:
+  std::string Scope() const;
+
+  const Actor actor_;
+  const std::string time_;
+};
+
+// A browser upload.
+struct Form {
+  std::string key = "k";
+  std::string content = "new";
+  Pairs fields = {};
+  // Besides those for the bucket and the key. If absent, each field may have any value.
+  std::optional<std::vector<Json>> conditions = std::nullopt;
+  std::string filename = "file.txt";
+  Headers headers = {};
+};
+
+class DocumentCase : public HandlerCase {
+ protected:
+  using Writer = std::function<Reply(const std::string& key, const Headers& attributes)>;
+
+  // URL-encoded.
+  std::string PathOf(const std::string& key) const;
+  Strings Keys() const { return KeysIn(root_, bucket_); }
+  // Of an object or a bucket.
+  Headers TagsOf(const std::string& path) const;
+
+  Reply PutPresigned(const std::string& path, Headers query, const std::string& body) const;
+  // By name, each operation that stores "new" with attributes. Creates the object "source".
+  std::map<std::string, Writer> Writers() const;
+
+  Reply PostForm(const Form& form) const;
+  // The key and a signed policy with `conditions`, those for the signature's fields, and no others.
+  Pairs SignedFields(const std::string& key, std::vector<Json> conditions) const;
+  // Posts exactly the fields and the file of `form`.
+  Reply PostFields(const std::string& bucket, const Form& form) const;
+};
+
+}  // namespace ballast::harness::documents
