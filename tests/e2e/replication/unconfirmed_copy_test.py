@@ -41,6 +41,7 @@ class UnconfirmedCopyTest(WholeStoreCase):
         self.assertIn("ballast confirm-copy", home.run("status", "--check", status=1))
 
         self.assertIn("confirmed", home.run("confirm-copy"))
+        self.assertNotIn("confirm-copy", str(self.settings(home)))
         home.wait()
         self.assertEqual(away.bodies("files"), {"kept": b"test"})
         receiver.wait(2)
@@ -80,10 +81,12 @@ class UnconfirmedCopyTest(WholeStoreCase):
             mark.write_text(addresses)
             home.start()
             self.assertEqual("confirm-copy" in home.run("status"), is_copy)
+        poll_until(lambda: "confirm-copy" in self.settings(home)["error"], 60, "a transfer is refused")
         home.run("confirm-copy")
+        self.assertNotIn("confirm-copy", home.run("status"))
         home.kill()
         home.start()
-        poll_until(lambda: "confirm-copy" not in home.run("status"), 30, "the next transfer clears the last failure")
+        self.assertNotIn("confirm-copy", home.run("status"))
 
 
 if __name__ == "__main__":
