@@ -11,6 +11,7 @@
 #include "admin/message_json.h"
 #include "admin/standby/sender.h"
 #include "catalog/buckets/replication_store.h"
+#include "catalog/config/destinations.h"
 #include "catalog/config/stored_config.h"
 #include "catalog/documents/replication_rules.h"
 #include "catalog/records/envelope.h"
@@ -41,6 +42,14 @@ void WithdrawIfCopyDiffers(const api::ReplicationStatus& status, const s3::Store
     progress.clear_description_unix_ms();
     return;
   }
+}
+
+// An attempt that fails leaves no digest. In an unconfirmed copy it leaves no error either.
+std::string FailureOfTransfer(client::Client& client, const Transfer& transfer,
+                              client::Cancellation* cancel) {
+  if (!transfer.digest.empty()) return transfer.error;
+  const absl::Status confirmed = s3::CheckConfirmed(client, cancel);
+  return absl::IsFailedPrecondition(confirmed) ? std::string(confirmed.message()) : transfer.error;
 }
 
 // Removes the paths that it finds from `unseen`.
@@ -95,8 +104,8 @@ absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& dest
     if (transfer.digest == digest || (unix_ms != 0 && transfer.read_unix_ms > unix_ms)) {
       progress.set_state(transfer.unsupported ? "unsupported" : "complete");
     } else {
-      progress.set_state(transfer.error.empty() ? "pending" : "failing");
-      progress.set_error(PrintableText(transfer.error));
+      progress.set_error(PrintableText(FailureOfTransfer(client, transfer, cancel)));
+      progress.set_state(progress.error().empty() ? "pending" : "failing");
       is_done = false;
     }
     for (const std::string& warning : transfer.warnings) {

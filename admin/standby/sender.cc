@@ -16,6 +16,7 @@
 #include "admin/standby/transfer.h"
 #include "admin/switchover/steps.h"
 #include "catalog/buckets/replication_store.h"
+#include "catalog/config/destinations.h"
 #include "catalog/config/standby_role.h"
 #include "catalog/records/job_reports.h"
 #include "catalog/records/records.h"
@@ -55,6 +56,12 @@ absl::Status StartThread(std::future<absl::Status>& result, std::function<absl::
     return absl::ResourceExhaustedError(error.what());
   }
   return absl::OkStatus();
+}
+
+// The refusal of an unconfirmed copy is not recorded, because the record would outlast a
+// confirmation. AddProgress reports it for as long as it holds.
+bool RecordsFailures(client::Client& client, client::Cancellation& cancel) {
+  return !s3::NeedsConfirmation(client, &cancel).value_or(false);
 }
 
 bool MayTakeOver(const Transfer& last) {
@@ -176,6 +183,7 @@ absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, 
   Transfer transfer = LastAttempt<Transfer>(peer.lease.content(), rule.id);
   const absl::StatusOr<uint64_t> acquired = peer.lease.WrittenUnixMs();
   const auto renew = [&] { return peer.lease.Renew(); };
+  const bool records_failures = RecordsFailures(client_, stop_);
   absl::StatusOr<TransferResult> result =
       acquired.ok() ? TransferSettings(client_, rule.destination, stop_, renew) : acquired.status();
   peer.attempted = RealClock().SteadyNow();
@@ -192,7 +200,7 @@ absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, 
                 .warnings = std::move(result->warnings)};
   } else {
     transfer.digest.clear();
-    if (!stop_.cancelled() && transfer.error != result.status().message()) {
+    if (records_failures && !stop_.cancelled() && transfer.error != result.status().message()) {
       transfer.error = std::string(result.status().message());
       LogWarning("replication.settings_failed",
                  {{"destination", rule.destination}, {"error", transfer.error}});
@@ -271,15 +279,18 @@ absl::Status Describer::Write(const s3::StoreRule& rule, const std::string& requ
     return recovery::WriteDescription(client_, rule, last.attempt_unix_ms, stop_,
                                       [&lease] { return lease.Renew(); });
   };
+  const bool records_failures = RecordsFailures(client_, stop_);
   const absl::StatusOr<recovery::Described> described = write();
   if (stop_.cancelled()) return lease.Release();
-  const std::string error = PrintableText(described.status().message());
+  const std::string error = records_failures ? PrintableText(described.status().message()) : "";
   if (described.ok()) {
     last.state = described->complete_unix_ms == 0 ? "pending" : "complete";
     last.complete_unix_ms = described->complete_unix_ms;
     last.has_more_work = described->has_more_work;
     // The next digest would not show a record that was created, described and removed since the first.
     if (described->digest != last.digest) last.digest = "outdated";
+  } else if (!records_failures) {
+    last.state = "pending";
   } else if (ReasonOf(described.status()) == v1::REASON_NOT_SUPPORTED_YET) {
     last.state = "unsupported";
   } else if (std::exchange(last.state, "failing") != "failing") {
