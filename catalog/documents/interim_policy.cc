@@ -97,7 +97,11 @@ std::string WithoutStatement(const std::string& policy, const std::string& sid) 
   return std::erase_if(statements, has_sid) == 0 ? policy : WithStatements(policy, statements);
 }
 
-std::string Intersection(const std::string& before, const std::string& after) {
+std::string Intersection(const std::string& first, const std::string& second) {
+  // The result has the Version of `after`, which decides whether there are variables.
+  const bool keeps_first_version = absl::StrContains(first, "${");
+  const std::string& before = keeps_first_version ? second : first;
+  const std::string& after = keeps_first_version ? first : second;
   const json::array_t earlier = StatementsOf(before);
   const json::array_t later = StatementsOf(after);
   json::array_t both;

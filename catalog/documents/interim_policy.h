@@ -32,6 +32,7 @@ std::string WithDenies(const std::string& policy, const std::string& other, cons
 std::string WithoutStatement(const std::string& policy, const std::string& sid);
 
 // The Denies of both, and the Allows that they share. Returns one of the two texts if it has exactly those.
-std::string Intersection(const std::string& before, const std::string& after);
+// It has the Version of `first` if that has variables, and otherwise of `second`.
+std::string Intersection(const std::string& first, const std::string& second);
 
 }  // namespace ballast::s3

@@ -75,11 +75,9 @@ Bucket Restricted(const Bucket& present, const Bucket& wanted) {
     both.acl = iam::EncodeGrants({});
     both.public_read = present.public_read && wanted.public_read;
   }
-  Bucket other = both;
-  if (!RowOf("policy").Copy(present, other)) return both;
-  // If both policies have variables, the Version of the wanted one holds.
-  if (absl::StrContains(wanted.policy, "${")) std::swap(other, both);
-  RestrictPolicy(std::move(other), both);
+  // The wanted policy comes first, so that its Version holds if both have variables.
+  Bucket first = both;
+  if (RowOf("policy").Copy(present, both)) RestrictPolicy(std::move(first), both);
   return both;
 }
 
@@ -117,8 +115,6 @@ void RestrictPolicy(Bucket other, Bucket& bucket) {
         !MayDeny(other.policy_for_anonymous ? bucket.policy : other.policy);
     if (!bucket.policy_for_anonymous) other.policy = Intersection("", other.policy);
   }
-  // The result has the Version of the second, which decides whether there are variables.
-  if (absl::StrContains(other.policy, "${")) std::swap(other.policy, bucket.policy);
   bucket.policy = Intersection(other.policy, bucket.policy);
   if (has_disabled_allows && !HasDisabledAllows(bucket))
     bucket.policy = Intersection("", bucket.policy);

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/documents/acl.h"
+#include "catalog/documents/interim_policy.h"
 #include "catalog/policy/evaluator.h"
 #include "common/base/rng.h"
 
@@ -126,6 +127,22 @@ TEST(SettingPlanTest, AnAllowThatBothBlocksDisableStaysWithoutEffect) {
   other.policy = PolicyOf({Statement("Allow", "bob", "*"), Statement("Allow", "*", "y")});
   RestrictPolicy(other, bucket);
   EXPECT_EQ(bucket.policy, "");
+}
+
+TEST(SettingPlanTest, ADenyKeepsItsVariablesBesideAPolicyOfTheOlderVersion) {
+  const auto older = [](const char* keys) {
+    return json{{"Version", "2008-10-17"}, {"Statement", Statement("Deny", "bob", keys)}}.dump();
+  };
+  const std::string variable = PolicyOf({Statement("Deny", "*", "${aws:username}")});
+  EXPECT_EQ(json::parse(Intersection(variable, older("x")))["Version"], "2012-10-17");
+  EXPECT_EQ(json::parse(Intersection(older("x"), variable))["Version"], "2012-10-17");
+
+  Bucket present;
+  present.name = "b";
+  Bucket wanted = present;
+  present.policy = older("${aws:userid}");
+  wanted.policy = variable;
+  EXPECT_EQ(json::parse(PlanSteps(present, wanted).at(0).result.policy)["Version"], "2012-10-17");
 }
 
 TEST(SettingPlanTest, OnlyEquivalenceIgnoresOrder) {
