@@ -6,6 +6,15 @@
 #include "common/base/check.h"
 
 namespace ballast::master {
+namespace {
+
+// Returns whether the visitor has finished the entry. Requires: visits_left > 0.
+bool CountVisit(size_t cost, size_t& visits_left) {
+  visits_left -= std::clamp<size_t>(cost, 1, visits_left);
+  return cost != ShardCursor::kUnfinished;
+}
+
+}  // namespace
 
 absl::Status ShardCursor::Step(const Shard& shard, size_t& visits_left, ObjectVisitor visit_object,
                                DeletedVisitor visit_deleted) {
@@ -26,9 +35,9 @@ void ShardCursor::SkipTable() {
 absl::Status ShardCursor::StepObjects(const ObjectTable& table, size_t& visits_left,
                                       ObjectVisitor visit) {
   const auto visit_and_count = [&](const ObjectRecord& object) {
-    const size_t cost = visit(object);
-    visits_left -= std::clamp<size_t>(cost, 1, visits_left);
-    if (cost != kUnfinished) after_.assign(object.position().data(), object.position().size());
+    if (CountVisit(visit(object), visits_left)) {
+      after_.assign(object.position().data(), object.position().size());
+    }
     return visits_left > 0;
   };
   absl::Status status;
@@ -41,10 +50,7 @@ void ShardCursor::StepDeleted(const DoomedList::Entries& entries, size_t& visits
                               DeletedVisitor visit) {
   for (auto it = entries.lower_bound(next_deleted_); it != entries.end(); ++it) {
     next_deleted_ = it->first;
-    if (visits_left == 0) return;
-    const size_t cost = visit(it->second);
-    visits_left -= std::clamp<size_t>(cost, 1, visits_left);
-    if (cost == kUnfinished) return;
+    if (visits_left == 0 || !CountVisit(visit(it->second), visits_left)) return;
   }
   SkipTable();
 }
