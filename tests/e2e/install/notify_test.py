@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """ballastd under a service manager, which the test plays. tests/e2e/platforms/systemd has the real one."""
 
+import contextlib
 import os
 import queue
 import re
@@ -98,6 +99,23 @@ class NotifyTest(DiskCase):
         service.await_line(r"^<6>\S+ I ")
         service.process.terminate()
         self.assertGreater(int(service.expect(r"STOPPING=1\n.*\nEXTEND_TIMEOUT_USEC=(\d+)")[1]), 610e6)
+        self.assertEqual(service.process.wait(WAIT_SECONDS), 0)
+
+    def test_a_manager_that_reads_nothing_prevents_neither_the_start_nor_a_reload_nor_the_stop(self):
+        address = str(self.scratch / "unread")
+        self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)).bind(address)
+        with contextlib.suppress(BlockingIOError):
+            while True:  # a new socket each time, so that the limit is the receiver's
+                with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+                    sender.sendto(b"STATUS=", socket.MSG_DONTWAIT, address)
+        config = self.scratch / "config"
+        config.write_text('disks = ["disk"]\n')
+        service = Service(self, "--config", config, NOTIFY_SOCKET=address)
+        service.await_line(r"http://\S+:\d+")
+        config.write_text("lisen = :1\n")
+        service.process.send_signal(signal.SIGHUP)
+        service.await_line("ballastd.reload_failed")
+        service.process.terminate()
         self.assertEqual(service.process.wait(WAIT_SECONDS), 0)
 
     def test_a_broken_configuration_is_never_ready_and_says_why(self):
