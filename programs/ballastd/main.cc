@@ -295,6 +295,7 @@ absl::StatusOr<int> Run(Options& options) {
   if (options.conversion.mode == "check") return RunMinioCheck(options, std::cout);
   const bool prepares = options.conversion.prepares();  // MinIO keeps its ports
   if (prepares) RETURN_IF_ERROR(BeginPreparation(options));
+  PrepareForcedRestart();
   DiskProbe probe;
   RETURN_IF_ERROR(probe.Run(options.store.disks, options.metadata));
   auto watchdog = WatchStart(probe, options.store);

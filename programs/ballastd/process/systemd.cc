@@ -4,9 +4,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <memory>
 #include <string>
 
 #include "absl/strings/match.h"
@@ -14,6 +16,8 @@
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/cli/descriptors.h"
+#include "common/env/executor.h"
+#include "common/env/semaphore.h"
 
 // Of libsystemd, whose package in conda-forge has no headers.
 extern "C" int sd_notify(int unset_environment, const char* state);
@@ -73,12 +77,6 @@ absl::string_view JournalWarningPrefix() {
   return IsJournal(STDOUT_FILENO) ? kWarningPriority : "";
 }
 
-void ReportFailure(absl::string_view lines) {
-  NotifyStatus(lines.substr(0, lines.find('\n')));
-  WriteAll(STDERR_FILENO, IsJournal(STDERR_FILENO) ? WithPriorities(lines, /*continued=*/false)
-                                                   : std::string(lines));
-}
-
 namespace {
 
 constexpr absl::Duration kStartExtension = absl::Seconds(90);
@@ -86,18 +84,43 @@ constexpr absl::Duration kStartExtension = absl::Seconds(90);
 constexpr absl::Duration kStopMargin = absl::Seconds(35);
 // systemd drops a message of more than 4096 bytes, and an escaped byte takes up to six.
 constexpr size_t kStatusBytesMax = 600;
+constexpr int kUnsentProgressMax = 64;
+constexpr absl::Duration kStateChangeWaitMax = absl::Seconds(2);
 
 std::string NotifySocketName() {
   const char* const name = std::getenv("NOTIFY_SOCKET");
   return name == nullptr ? "" : name;
 }
 
-// Unlike progress, a change of state is not repeated, so its loss is logged.
+// sd_notify waits while the manager's queue is full, so it has a thread, which is never joined.
+Executor& NotifyThread() {
+  static Executor* const thread = MakeThreadExecutor("notify").release();
+  return *thread;
+}
+
+void SendProgress(const std::string& message) {
+  static std::atomic<int> unsent = 0;
+  if (!HasServiceManager() || unsent >= kUnsentProgressMax) return;
+  ++unsent;
+  NotifyThread().Post([message] {
+    sd_notify(0, message.c_str());
+    --unsent;
+  });
+}
+
+// Unlike progress, a change of state is not repeated, and an exit may follow it. So it is never
+// dropped, the caller waits briefly for it, and its loss is logged.
 void SendStateChange(const std::string& message) {
-  if (const int result = sd_notify(0, message.c_str()); result < 0 && HasServiceManager()) {
-    LogWarning("ballastd.notify_failed",
-               {{"socket", NotifySocketName()}, {"error", std::strerror(-result)}});
-  }
+  if (!HasServiceManager()) return;
+  const auto sent = std::make_shared<Semaphore>();
+  NotifyThread().Post([message, sent] {
+    if (const int result = sd_notify(0, message.c_str()); result < 0) {
+      LogWarning("ballastd.notify_failed",
+                 {{"socket", NotifySocketName()}, {"error", std::strerror(-result)}});
+    }
+    sent->Post();
+  });
+  sent->WaitFor(kStateChangeWaitMax);
 }
 
 std::string StatusField(absl::string_view status) {
@@ -112,12 +135,18 @@ std::string ExtensionField(absl::Duration time) {
 
 bool HasServiceManager() { return !NotifySocketName().empty(); }
 
-void NotifyStatus(absl::string_view status) { sd_notify(0, StatusField(status).c_str()); }
+void ReportFailure(absl::string_view lines) {
+  SendStateChange(StatusField(lines.substr(0, lines.find('\n'))));
+  WriteAll(STDERR_FILENO, IsJournal(STDERR_FILENO) ? WithPriorities(lines, /*continued=*/false)
+                                                   : std::string(lines));
+}
 
-void ExtendStartTimeout() { sd_notify(0, ExtensionField(kStartExtension).c_str()); }
+void NotifyStatus(absl::string_view status) { SendProgress(StatusField(status)); }
+
+void ExtendStartTimeout() { SendProgress(ExtensionField(kStartExtension)); }
 
 void NotifyProgress(absl::string_view status) {
-  sd_notify(0, (StatusField(status) + ExtensionField(kStartExtension)).c_str());
+  SendProgress(StatusField(status) + ExtensionField(kStartExtension));
 }
 
 void NotifyReady(absl::string_view status) { SendStateChange("READY=1\n" + StatusField(status)); }

@@ -24,8 +24,9 @@ absl::string_view JournalWarningPrefix();
 // Prints why the process exits, in printable and complete lines, and makes the first the service's status.
 void ReportFailure(absl::string_view lines);
 
-// The protocol of sd_notify(3). The functions are thread-safe, keep no state that a re-execution
-// could lose, and do nothing unless NOTIFY_SOCKET is set. They wait while the manager's queue is full.
+// The protocol of sd_notify(3). The functions are thread-safe, and do nothing unless NOTIFY_SOCKET is
+// set. A thread sends the messages in order, so a manager that does not read delays only a change of
+// state, by two seconds. The first call starts that thread, which inherits the caller's signal mask.
 
 bool HasServiceManager();
 

@@ -159,7 +159,6 @@ struct StartWatchdog::Job {
 
 StartWatchdog::StartWatchdog(const DiskProbe& probe, Check check)
     : probe_(probe), check_(std::move(check)) {
-  PrepareForcedRestart();
   thread_ = std::thread([this] { Run(); });
 }
 
