@@ -39,6 +39,7 @@ class KeysTest(EncryptionCase):
         self.stop()
         self.serve("disk")
         self.assertIn("--encryption-key-file", refusal(self.get, "k")[1])
+        self.assertIn("--encryption-key-file", self.ballast("encryption", "status", status=1))
 
     def test_a_key_file_on_a_disk_stops_a_new_store_and_fails_the_check_of_another(self):
         self.write_keys(NEW)
@@ -62,8 +63,8 @@ class KeysTest(EncryptionCase):
         self.write_keys(NEW)
         self.assertIn("not in master.key", self.ballast("encryption", "rotate", *FLAG, status=1))
         self.assertIn("--encryption-key-file", self.ballast("encryption", "rotate", status=1))
-        self.assertEqual(self.ring(), before)
         self.write_keys(NEW, OLD)
+        self.assertEqual(self.ring(), before)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(lambda _: self.ballast("encryption", "rotate", *FLAG), range(4)))
         self.write_keys(NEW)
@@ -105,12 +106,14 @@ class KeysTest(EncryptionCase):
                 self.assertEqual(status, 503)
                 self.assertIn("master.key", message)
                 self.assertNotIn(OLD[:16], message)
+            self.assertIn("master.key", self.ballast("encryption", "status", status=1))
         self.assertEqual(self.head("k")["ContentLength"], len(DATA))
         for mode in ({}, SSE_C):
             self.put("other", DATA, **mode)
             self.assert_reads("other", DATA, **mode)
-        self.assertEqual(self.ring(), ring)
         self.write_keys(OLD)
+        self.assertEqual(self.ring(), ring)
+        self.assertTrue(ring["master_key"]["verified"])
         self.assert_reads("k", DATA)
 
     def test_a_backup_holds_a_full_ring_but_needs_the_key_file(self):
