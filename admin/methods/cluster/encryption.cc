@@ -87,9 +87,11 @@ absl::StatusOr<api::KeyRing> DescribeKeyRing(Call& call, const api::GetEncryptio
   s3::KeyRingStore store = RingStoreWith(call);
   ASSIGN_OR_RETURN(const std::optional<s3::crypto::WrappedRing> ring, store.Describe());
   if (!ring.has_value()) return api::KeyRing();
-  if (UsesKeyFile(*ring) && !request.has_key_file()) return RingMessage(*ring, /*verified=*/false);
+  // Only an endpoint has the store's key file.
+  s3::KeyRingStore* const opener = UsesKeyFile(*ring) ? call.key_ring : &store;
+  if (opener == nullptr && !request.has_key_file()) return RingMessage(*ring, /*verified=*/false);
   absl::Status opens = request.has_key_file() ? CheckKeyFile(call, request.key_file(), *ring)
-                                              : store.CheckOpens(*ring);
+                                              : opener->CheckOpens(*ring);
   if (opens.ok() && UsesVault(*ring)) opens = store.vault_keys()->Check(ring->in_vault.transit_key);
   api::KeyRing message = RingMessage(*ring, opens.ok());
   if (!opens.ok()) *message.mutable_error() = ToError(s3::vault::AsKeyError(opens));
