@@ -12,6 +12,8 @@
 namespace ballast::client {
 namespace {
 
+using ::testing::AllOf;
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -102,6 +104,18 @@ class RedundancyRulesTest : public ::testing::Test {
   ClusterStatus status_;
   GroupCopies copies_;
 };
+
+TEST_F(RedundancyRulesTest, TheSeparateProgramsGetANewDiskFromAChunkServer) {
+  Cluster({21, 22, 23});
+  const auto advises_a_server = AllOf(Contains(HasSubstr("chunkserver format")),
+                                      Not(Contains(HasSubstr("ballast disk add"))));
+  status_.registry.mutable_settings()->set_default_replicas(5);
+  EXPECT_THAT(Assess().warnings, advises_a_server);
+  status_.registry.mutable_settings()->set_default_replicas(3);
+  (*status_.servers)[0].set_liveness(v1::LIVENESS_DEAD);
+  (*status_.servers)[0].set_health("read-only");
+  EXPECT_THAT(Assess().warnings, advises_a_server);
+}
 
 TEST_F(RedundancyRulesTest, TheSpaceOfDeletedObjectsOfAllGroupsIsAvailable) {
   Standalone({1, 2}, 2);
