@@ -335,12 +335,12 @@ class Assessment {
     const size_t copies = new_objects.copies;
     if (copies < settings.min_replicas()) {
       Degraded(Finding::CODE_NEW_OBJECTS_LACK_COPIES, "too few disks can take new objects",
-               RemedyForFewDisks(disks_, copies));
+               RemedyForFewDisks(status_, disks_, copies));
     } else if (copies < settings.default_replicas()) {
       Degraded(
           Finding::CODE_NEW_OBJECTS_LACK_COPIES,
           absl::StrCat("new objects get ", copies, " of ", settings.default_replicas(), " copies"),
-          RemedyForFewDisks(disks_, copies));
+          RemedyForFewDisks(status_, disks_, copies));
     }
     if (!new_objects.fatal.has_value()) return;
     if (fatal_.directories > 1 && new_objects.fatal->directories == 1) {
@@ -481,8 +481,11 @@ class Assessment {
     const std::string remove = "ballast disk remove " + ShellWord(disk.name);
     if (disk.kind == Kind::kFailed) {
       const std::string repair = "mount, repair or replace it";
-      const char* const add_hint =
-          disk.problem == kServerIsSilent ? "" : " (a new disk needs 'ballast disk add')";
+      const char* const command =
+          ServersOfNodes(status_).empty() ? "chunkserver format" : "ballast disk add";
+      const std::string add_hint = disk.problem == kServerIsSilent
+                                       ? ""
+                                       : absl::StrCat(" (a new disk needs '", command, "')");
       add(Finding::CODE_DISK_FAILED, Finding::SEVERITY_DEGRADED,
           " has failed (" + disk.problem + ")",
           disk.server_id.empty() ? Remedy{repair}

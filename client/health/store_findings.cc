@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/health/capacity.h"
 #include "client/health/new_objects.h"
 #include "common/base/printable.h"
 #include "common/types/chunks/erasure_profile.h"
@@ -110,11 +111,15 @@ std::string UnreadableText(const v1::Settings& settings, uint64_t objects) {
                       weaker.empty() ? "" : "; ", weaker);
 }
 
-Remedy RemedyForFewDisks(const std::vector<DiskState>& disks, size_t copies) {
+Remedy RemedyForFewDisks(const ClusterStatus& status, const std::vector<DiskState>& disks,
+                         size_t copies) {
   const bool all_work = absl::c_all_of(disks, [](const DiskState& disk) {
     return disk.kind == DiskState::Kind::kWritable && !disk.fails_writes;
   });
   if (!all_work || copies == 0) return {};
+  if (ServersOfNodes(status).empty()) {
+    return {"add a chunk server ('chunkserver format', then 'chunkserver run')"};
+  }
   return {"add a disk ('ballast disk add') or a machine ('ballast machine add')"};
 }
 

@@ -30,7 +30,8 @@ std::string UnreadableText(const v1::Settings& settings, uint64_t objects);
 
 // For new objects that get only `copies`. None if a disk or machine has a problem, since its own finding
 // has the remedy.
-Remedy RemedyForFewDisks(const std::vector<DiskState>& disks, size_t copies);
+Remedy RemedyForFewDisks(const ClusterStatus& status, const std::vector<DiskState>& disks,
+                         size_t copies);
 
 // Disks and machines that lack something which a survivor needs. Pure.
 
