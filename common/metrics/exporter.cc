@@ -16,6 +16,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "common/base/ip_network.h"
 #include "common/base/log.h"
 #include "common/cli/command_line.h"
 #include "common/env/clock.h"
@@ -75,18 +76,16 @@ absl::Status Exporter::Listen(const std::string& address) {
   const auto fits_host = [](char c) {
     return absl::ascii_isalnum(c) || absl::StrContains(".-_:[]", c);
   };
-  const size_t colon = address.rfind(':');
-  uint64_t port = 0;
-  if (colon == std::string::npos || !absl::c_all_of(address, fits_host) ||
-      !ParseNumber(address.substr(colon + 1), &port) || port > UINT16_MAX) {
+  const std::optional<HostPort> parsed = HostPort::Parse(address);
+  if (!parsed.has_value() || !absl::c_all_of(address, fits_host)) {
     return absl::InvalidArgumentError(
         absl::StrCat("--metrics-address: '", address, "' is not HOST:PORT"));
   }
-  const std::string host = colon == 0 ? "0.0.0.0" : address.substr(0, colon);
+  const absl::string_view host = parsed->host.empty() ? "0.0.0.0" : parsed->host;
   try {
-    exposer_.emplace(std::vector<std::string>{"listening_ports", absl::StrCat(host, ":", port),
-                                              "num_threads", "4", "request_timeout_ms", "5000",
-                                              "tcp_nodelay", "1"});
+    exposer_.emplace(std::vector<std::string>{
+        "listening_ports", absl::StrCat(host, ":", parsed->port), "num_threads", "4",
+        "request_timeout_ms", "5000", "tcp_nodelay", "1"});
   } catch (const std::exception&) {
     return absl::UnavailableError(
         absl::StrCat("--metrics-address: cannot listen on ", address,

@@ -8,6 +8,7 @@
 
 #include "absl/algorithm/container.h"
 #include "client/health/cluster_nodes.h"
+#include "common/base/ip_network.h"
 #include "common/raft/membership.h"
 #include "common/types/cluster/nodes.h"
 
@@ -173,7 +174,7 @@ class MemberPlanner {
       };
       if (!seat.active() || absl::c_none_of(seats_, waits)) continue;
       Request request = Make(Request::CHANGE_SET_ADDRESS, *seat.node);
-      request.mutable_address()->insert(request.address().rfind(':') + 1, "0");
+      request.mutable_address()->insert(HostOfAddress(request.address()).size() + 1, "0");
       return request;
     }
     return std::nullopt;
