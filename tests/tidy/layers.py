@@ -57,7 +57,7 @@ ONLY_IN = [
     (r"^(highwayhash/|msgpack)", r"importer/minio/|tests/"),
     (r"^curl/", r"catalog/protocol/|s3/(events|integrations)/|replication/transfer/"),
     (r"^rocksdb/", r"common/store/rocks_"),
-    (r"^pugixml", rf"({'|'.join(UPPER)})/"),
+    (r"^pugixml", rf"({'|'.join(UPPER)})/|tests/"),
     (r"^zstd\.h$", r"common/types/chunks/compressed_chunk\.cc"),
     (r"^xxhash\.h$", r"common/(routing|store)/|s3/body/checksum\.cc|importer/minio/|tests/"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$", rf"(?!{PURE})(?!common/(?!rpc/|raft/))"),

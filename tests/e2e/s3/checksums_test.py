@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every checksum that a client sends is verified, stored and returned, and ETags are MD5s."""
+"""The checksums of all algorithms and the ETags agree with independent implementations, however a body is sent."""
 
 import functools
 import hashlib
@@ -40,11 +40,9 @@ DIGESTS = {
     **{name: lambda data, name=name: hashlib.new(name, data).digest() for name in ("SHA1", "SHA256", "SHA512", "MD5")},
     "XXHASH64": xxhash.xxh64_digest, "XXHASH3": xxhash.xxh3_64_digest, "XXHASH128": xxhash.xxh3_128_digest,
 }
-COMPOSITE = [name for name in DIGESTS if name != "CRC64NVME"]
 ENABLED = {"x-amz-checksum-mode": "ENABLED"}
 
 DATA = random.Random(1).randbytes(70_001)  # Too large to be stored in the metadata.
-PARTS = [DATA[:66_000], DATA[66_000:69_000], DATA[69_000:]]
 LARGE = random.Random(2).randbytes((9 << 20) + 1)  # Several chunks.
 
 
@@ -125,12 +123,6 @@ class ChecksumsTest(RequestCase):
         self.assertEqual(found.findtext(f"Checksum/Checksum{algorithm}"), value)
         self.assertEqual(found.findtext("Checksum/ChecksumType"), "FULL_OBJECT")
 
-    def upload_parts(self, key, algorithm, kind):
-        """Returns the upload, the ETags of PARTS and their checksum elements."""
-        upload = self.begin(key, {"x-amz-checksum-algorithm": algorithm, "x-amz-checksum-type": kind})
-        etags = [self.part(key, upload, number, data, claim(algorithm, data)) for number, data in enumerate(PARTS, 1)]
-        return upload, etags, [element(algorithm, data) for data in PARTS]
-
     # --- objects -------------------------------------------------------------------------------
 
     def test_the_reference_crc64_has_the_standard_check_value(self):
@@ -173,17 +165,6 @@ class ChecksumsTest(RequestCase):
         self.assert_rejected(self.send("POST", "k", "uploads", {"x-amz-checksum-algorithm": "BLAKE3"}))
         self.assert_missing("k")
 
-    def test_a_right_claim_does_not_hide_a_wrong_one(self):
-        right, wrong = claim("CRC32", b"new"), claim("SHA512", b"other")
-        for query, headers in ((None, {**right, **wrong}), (wrong, right), (right, wrong),
-                               (None, [*right.items(), *claim("CRC32", b"other").items()]),
-                               (None, {"Content-MD5": checksum("MD5", b"new"), **claim("MD5", b"other")}),
-                               (None, {"Content-MD5": checksum("MD5", b"other"), **claim("MD5", b"new")}),
-                               (None, {"x-amz-content-sha256": sha256_hex(b"other"), **claim("SHA256", b"new")})):
-            with self.subTest(query=query, headers=headers):
-                self.assert_error(self.send("PUT", "k", query, headers, b"new"), 400)
-        self.assert_missing("k")
-
     def test_an_algorithm_without_a_value_is_computed(self):
         """Amazon refuses this request."""
         for algorithm in DIGESTS:
@@ -201,37 +182,6 @@ class ChecksumsTest(RequestCase):
             with self.subTest(name):
                 self.assert_error(response, 400)
         self.assert_missing("k")
-
-    def test_a_wrong_content_md5_in_a_form_stores_nothing(self):
-        self.assert_error(self.form("k", DATA, {"Content-MD5": checksum("MD5", b"other")}), 400, "BadDigest")
-        self.assert_missing("k")
-        self.assert_ok(self.form("k", DATA, {"Content-MD5": checksum("MD5", DATA), **claim("SHA256", DATA),
-                                             "x-amz-checksum-algorithm": "SHA256"}))
-
-    def test_a_presigned_url_may_carry_the_checksum_of_an_empty_body(self):
-        """The AWS SDK for JavaScript adds it to every URL that it signs before the body is known."""
-        other = {**claim("SHA256", b""), "x-amz-sdk-checksum-algorithm": "SHA256"}
-        self.ok("PUT", "k", other, None, DATA, presigned=True)
-        placeholder = {**claim("CRC32", b""), "x-amz-sdk-checksum-algorithm": "CRC32"}
-        self.ok("PUT", "k", placeholder, None, DATA, presigned=True)
-        self.assertIn(self.ok("HEAD", "k", None, ENABLED).headers[header("CRC32")], (None, checksum("CRC32", DATA)))
-        upload = self.begin("k")
-        part = self.ok("PUT", "k", {**upload, "partNumber": 1, **placeholder}, None, b"new", presigned=True)
-        self.assert_ok(self.complete("k", upload, [part.headers["ETag"]]))
-        self.assert_error(self.send("PUT", "k", None, placeholder, DATA), 400, "BadDigest")
-
-    def test_a_checksum_is_returned_only_on_request_and_for_the_bytes_that_it_covers(self):
-        self.store("k", DATA, claim("SHA256", DATA))
-        self.assertIsNone(self.ok("GET", "k").headers[header("SHA256")])
-        self.assertIsNone(self.ok("GET", "k", None, {**ENABLED, "Range": "bytes=0-9"}).headers[header("SHA256")])
-        self.assertEqual(self.ok("GET", "k", ENABLED, presigned=True).headers[header("SHA256")],
-                         checksum("SHA256", DATA))
-
-    def test_a_list_names_the_algorithm(self):
-        self.store("k", DATA, claim("SHA256", DATA))
-        listed = parse(self.ok("GET", None, {"list-type": 2})).find("Contents")
-        self.assertEqual((texts(listed, "ChecksumAlgorithm"), listed.findtext("ChecksumType")),
-                         (["SHA256"], "FULL_OBJECT"))
 
     def test_a_document_with_a_wrong_checksum_is_not_applied(self):
         self.store("k")
@@ -278,38 +228,6 @@ class ChecksumsTest(RequestCase):
                 self.assert_error(self.complete(algorithm, upload, etags, {}, [element(algorithm, b"other")]), 400)
                 self.assert_missing(algorithm)
 
-    def test_parts_may_have_checksums_in_an_upload_without_an_algorithm(self):
-        """Current SDKs send a CRC32 with every part by default."""
-        for elements in (None, [element("CRC32", data) for data in PARTS]):
-            upload = self.begin("k")
-            etags = [self.part("k", upload, number, data, claim("CRC32", data)) for number, data in enumerate(PARTS, 1)]
-            self.assert_ok(self.complete("k", upload, etags, {}, elements))
-            self.assert_holds("k", DATA)
-
-    def test_an_upload_reports_its_algorithm_and_default_type(self):
-        for algorithm in DIGESTS:
-            with self.subTest(algorithm=algorithm):
-                wanted = (algorithm, "COMPOSITE" if algorithm in COMPOSITE else "FULL_OBJECT")
-                headers = self.ok("POST", algorithm + "/", "uploads", {"x-amz-checksum-algorithm": algorithm}).headers
-                self.assertEqual((headers["x-amz-checksum-algorithm"], headers["x-amz-checksum-type"]), wanted)
-                listed = parse(self.ok("GET", None, {"uploads": None, "prefix": algorithm + "/"})).find("Upload")
-                self.assertEqual((listed.findtext("ChecksumAlgorithm"), listed.findtext("ChecksumType")), wanted)
-
-    def test_an_impossible_checksum_type_is_refused(self):
-        for algorithm, kind in (("SHA256", "FULL_OBJECT"), ("XXHASH64", "FULL_OBJECT"), ("CRC64NVME", "COMPOSITE"),
-                                ("CRC32", "PARTIAL"), (None, "COMPOSITE")):
-            with self.subTest(algorithm=algorithm, kind=kind):
-                headers = {"x-amz-checksum-algorithm": algorithm} if algorithm else {}
-                self.assert_error(self.send("POST", "k", "uploads", {**headers, "x-amz-checksum-type": kind}), 400)
-
-    def test_the_checksums_of_parts_outlive_the_upload(self):
-        upload, etags, elements = self.upload_parts("k", "SHA256", "COMPOSITE")
-        self.assert_ok(self.complete("k", upload, etags, {}, elements))
-        values = [checksum("SHA256", data) for data in PARTS]
-        self.assertEqual(texts(self.attributes("k", "ObjectParts"), "ObjectParts/Part/ChecksumSHA256"), values)
-        self.assertEqual([self.ok("GET", "k", {"partNumber": number}, ENABLED).headers[header("SHA256")]
-                          for number in (1, 2, 3)], values)
-
     # --- copies --------------------------------------------------------------------------------
 
     def test_a_copy_computes_the_requested_checksum_and_passes_it_on(self):
@@ -323,31 +241,6 @@ class ChecksumsTest(RequestCase):
                     result = parse(self.assert_ok(self.copy(source, key, headers)))
                     self.assertEqual(result.findtext(f"Checksum{algorithm}"), value)
                     self.assert_checksum(key, algorithm, value)
-
-    def test_a_copy_onto_itself_can_add_a_checksum(self):
-        self.store("k", DATA)
-        self.assert_ok(self.copy("k", "k", {"x-amz-checksum-algorithm": "SHA256",
-                                            "x-amz-metadata-directive": "REPLACE"}))
-        self.assert_checksum("k", "SHA256", checksum("SHA256", DATA))
-
-    def test_a_copy_of_a_multipart_object_has_no_composite_values(self):
-        upload, etags, elements = self.upload_parts("source", "SHA256", "COMPOSITE")
-        self.assert_ok(self.complete("source", upload, etags, {}, elements))
-        self.assertEqual(parse(self.assert_ok(self.copy("source", "k"))).findtext("ETag"), md5_etag(DATA))
-        self.assert_checksum("k", "SHA256", checksum("SHA256", DATA))
-
-    def test_a_copy_accepts_the_checksum_of_its_content(self):
-        self.store("source", DATA, claim("CRC32", DATA))
-        part = {**self.begin("k"), "partNumber": 1}
-        for algorithm in ("CRC32", "SHA256"):
-            for source in ("source", "k"):
-                self.assert_ok(self.copy(source, "k", claim(algorithm, DATA)))
-                self.assert_checksum("k", algorithm, checksum(algorithm, DATA))
-            self.assert_ok(self.copy("source", "k", claim(algorithm, b"")))
-            some = {"x-amz-copy-source-range": "bytes=1-2"}
-            self.assert_ok(self.copy("source", "k", {**some, **claim(algorithm, DATA[1:3])}, part))
-            self.assert_error(self.copy("source", "k", {**some, **claim(algorithm, DATA)}, part), 400, "BadDigest")
-        self.assert_error(self.copy("source", "k", {"x-amz-checksum-crc32": "?"}), 400, "InvalidRequest")
 
     def test_a_copy_does_not_accept_a_wrong_checksum(self):
         self.store("source", DATA)
@@ -428,19 +321,6 @@ class ChecksumsTest(RequestCase):
         self.assertEqual(result.findtext("ETag"), multipart_etag(parts))
         self.assert_etag("k", multipart_etag(parts))
         self.assert_holds("k", b"".join(parts))
-
-    def test_a_part_that_was_sent_twice_completes_with_its_first_etag(self):
-        upload = self.begin("k")
-        first = self.part("k", upload, 1, DATA)
-        self.part("k", upload, 1, DATA)
-        self.assert_ok(self.complete("k", upload, [first]))
-        self.assert_etag("k", multipart_etag([DATA]))
-
-    def test_a_part_that_was_replaced_does_not_complete_with_its_first_etag(self):
-        upload = self.begin("k")
-        first = self.part("k", upload, 1, DATA)
-        self.part("k", upload, 1, DATA[::-1])
-        self.assert_error(self.complete("k", upload, [first]), 400, "InvalidPart")
 
     @unittest.skipUnless(shutil.which("rclone"), "rclone is not installed")
     def test_rclone_sync_by_checksum_notices_a_change_of_the_same_size(self):

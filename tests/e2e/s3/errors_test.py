@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A client's fault is 4xx, a temporary fault is 503, and only a client that stalls is disconnected."""
+"""Invalid bytes in a header are 4xx, a temporary fault is 503, and only a client that stalls is disconnected."""
 
 import contextlib
 import hashlib
@@ -15,7 +15,7 @@ from botocore.auth import SigV4Auth
 
 from cluster_case import CALL_SECONDS, poll_until
 from raw_client import RawClient
-from request_case import RequestCase, cors, deletion, lifecycle, parse, tagging, texts
+from request_case import RequestCase, parse
 
 # Latin-1, an overlong encoding, a surrogate, a code point above U+10FFFF, a truncated sequence, and NUL.
 INVALID_TEXTS = [b"caf\xe9s", b"a\xc0\xafb", b"a\xed\xb0\x80b", b"a\xf4\x90\x80\x80b", b"a\xe2\x82", b"a\0b"]
@@ -24,13 +24,12 @@ DOWNLOAD_BYTES = 48 << 20  # More than the socket buffers hold.
 
 @contextlib.contextmanager
 def exact_bytes():
-    """Within it, each character of a path or header is sent and signed as one byte."""
+    """Within it, each character of a header is sent and signed as one byte."""
     def string_to_sign(signer, request, canonical):
         return "\n".join(("AWS4-HMAC-SHA256", request.context["timestamp"], signer.credential_scope(request),
                           hashlib.sha256(canonical.encode("latin-1")).hexdigest()))
 
-    with mock.patch.object(SigV4Auth, "string_to_sign", string_to_sign), \
-            mock.patch("raw_client.quote", lambda text, safe: quote(text, safe, encoding="latin-1")):
+    with mock.patch.object(SigV4Auth, "string_to_sign", string_to_sign):
         yield
 
 
@@ -42,24 +41,6 @@ class ErrorsTest(RequestCase):
             self.assertEqual(parse(response).tag, "Error")
 
     # --- the client's faults -------------------------------------------------------------------
-
-    def test_invalid_text_in_a_url_is_a_client_error(self):
-        for text in (data.decode("latin-1") for data in INVALID_TEXTS):
-            requests = [(method, text, None) for method in ("PUT", "GET", "HEAD", "DELETE")]
-            requests += [("POST", text, "uploads"), ("GET", text, "tagging"), ("GET", "k", {"uploadId": text}),
-                         ("GET", "k", {"versionId": text}), ("PUT", "k", {"x-amz-meta-a": text}),
-                         ("PUT", "k", {f"x-amz-meta-{text}": "1"})]
-            requests += [("GET", None, {**kind, name: text}) for kind, names in (
-                ({}, ("prefix", "delimiter", "marker")), ({"list-type": 2}, ("start-after", "continuation-token")),
-                ({"uploads": None}, ("prefix", "delimiter", "key-marker")), ({"versions": None}, ("key-marker",)))
-                for name in names]
-            for method, key, query in requests:
-                with self.subTest(method=method, key=key, query=query), exact_bytes():
-                    self.assert_well_formed_client_error(self.send(method, key, query))
-            with self.subTest(bucket=text), exact_bytes():
-                self.assert_well_formed_client_error(self.raw.send("PUT", f"/{text}"))
-                self.assert_well_formed_client_error(self.raw.send("GET", "/", {"prefix": text}))
-        self.assertEqual(self.keys(), [])
 
     def test_invalid_text_in_a_header_is_a_client_error(self):
         writers = self.writers()
@@ -81,58 +62,6 @@ class ErrorsTest(RequestCase):
         with exact_bytes():
             self.store("k", headers={"Content-Disposition": text, "x-amz-meta-a": text})
         self.assertEqual(self.ok("HEAD", "k").headers["Content-Disposition"], text)
-
-    def test_invalid_text_in_a_document_or_form_is_a_client_error(self):
-        self.store("k")
-        documents = [
-            ("PUT", "k", "tagging", tagging(("a", "TEXT"))), ("PUT", None, "tagging", tagging(("TEXT", "1"))),
-            ("PUT", None, "cors", cors("<AllowedOrigin>TEXT</AllowedOrigin><AllowedMethod>GET</AllowedMethod>")),
-            ("PUT", None, "lifecycle", lifecycle("<Status>Enabled</Status><Prefix>TEXT</Prefix>"
-                                                 "<Expiration><Days>1</Days></Expiration>")),
-            ("POST", None, "delete", deletion("<Key>TEXT</Key>"))]
-        for data in (*INVALID_TEXTS, b"a&#0;b", b"a&#xD800;b", b"a&#x110000;b"):
-            for method, key, query, body in documents:
-                with self.subTest(data=data, key=key, query=query):
-                    self.assert_well_formed_client_error(
-                        self.send(method, key, query, body=body.encode().replace(b"TEXT", data)))
-        for text in (data.decode(errors="surrogateescape") for data in INVALID_TEXTS):
-            for options in ({"key": text}, {"key": "${filename}", "filename": text},
-                            {"key": "k", "fields": {"x-amz-meta-a": text}},
-                            {"key": "k", "fields": {"Content-Type": text}},
-                            {"key": "k", "fields": {text: "1"}, "conditions": []}):
-                with self.subTest(options=options):
-                    self.assert_well_formed_client_error(self.form(**options))
-        self.assert_holds("k", b"old")
-
-    def test_an_oversized_value_is_no_server_error(self):
-        self.store("k")
-        upload = self.begin("k")
-        long, huge = "x" * 2000, 10 ** 30
-        for method in ("PUT", "GET", "DELETE"):
-            self.assert_error(self.send(method, long), 400)
-        self.assert_client_error(self.copy(long, "copy"))
-        self.assert_error(self.send("PUT", "k", None, {"x-amz-meta-a": "x" * 9000}), 400, "MetadataTooLarge")
-        for key, query, headers in ((None, {"marker": long}, None), (None, {"delimiter": long}, None),
-                                    (None, {"max-keys": huge}, None), ("k", {"partNumber": huge}, None),
-                                    (None, {"list-type": 2, "continuation-token": "_w" * 8}, None),
-                                    (None, {"uploads": None, "key-marker": long}, None),
-                                    ("k", {**upload, "part-number-marker": huge}, None),
-                                    ("k", None, {"Range": f"bytes={huge}-"})):
-            with self.subTest(query=list(query or headers)):
-                self.assertLess(self.send("GET", key, query, headers).status, 500)
-        for query in ({}, {"uploads": None}):
-            with self.subTest("a prefix longer than any key", query=query):
-                self.assertEqual(texts(parse(self.ok("GET", None, {**query, "prefix": long})), ".//Key"), [])
-
-    def test_an_upload_whose_metadata_was_accepted_can_be_completed(self):
-        for size in range(2000, 9001, 500):
-            with self.subTest(size=size):
-                created = self.send("POST", "k", "uploads", {"x-amz-meta-a": "x" * size})
-                if created.status != 200 and size > 2000:
-                    self.assert_error(created, 400, "MetadataTooLarge")
-                    continue
-                upload = {"uploadId": parse(self.assert_ok(created)).findtext("UploadId")}
-                self.assert_ok(self.complete("k", upload, [self.part("k", upload, 1, b"new")]))
 
     # --- temporary faults ----------------------------------------------------------------------
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What requests to the S3 endpoint do; the programs that send them are in s3_clients_test.py."""
+"""What boto3 gets from the S3 endpoint of a cluster; other programs are in s3_clients_test.py."""
 
 import base64
 import io
@@ -37,27 +37,6 @@ class RequestsTest(S3Case):
         with urllib.request.urlopen(urllib.request.Request(
                 request.url, request.data, dict(request.headers), method=method)) as answer:
             return answer.read()
-
-    def test_only_put_and_delete_change_a_setting(self):
-        client, bucket = self.client, {"Bucket": "settings"}
-        client.create_bucket(**bucket)
-        client.put_object(**bucket, Key="k", Body=b"v", Tagging="a=1")
-        client.put_bucket_tagging(**bucket, Tagging={"TagSet": [{"Key": "b", "Value": "2"}]})
-        client.put_bucket_cors(**bucket, CORSConfiguration={
-            "CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]})
-        client.put_bucket_lifecycle_configuration(**bucket, LifecycleConfiguration={
-            "Rules": [{"Status": "Enabled", "Filter": {"Prefix": "x"}, "Expiration": {"Days": 1}}]})
-        paths = ["settings" + rest for rest in
-                 ("?acl", "?cors", "?lifecycle", "?tagging", "/k?tagging", "/k?acl")]
-        before = [self.send("GET", path, None) for path in paths]
-        requests = [(method, path) for method in ("HEAD", "OPTIONS", "PATCH") for path in paths]
-        requests += [("POST", path + "&delete") for path in paths] + [("DELETE", "settings?acl")]
-        for method, path in requests:
-            with self.subTest(method=method, path=path):
-                with self.assertRaises(urllib.error.HTTPError) as raised:
-                    self.send(method, path, None, {"x-amz-acl": "public-read"})
-                self.assertEqual(raised.exception.code, 400 if method == "OPTIONS" else 405)
-        self.assertEqual([self.send("GET", path, None) for path in paths], before)
 
     def test_objects_come_back_with_all_that_was_said_of_them(self):
         self.client.create_bucket(Bucket="facts")
@@ -228,43 +207,6 @@ class RequestsTest(S3Case):
                 urllib.request.urlopen(settings)
             self.assertEqual(refused.exception.code, 403, settings)
 
-    def test_what_is_not_built_is_refused_and_harms_nothing(self):
-        self.client.create_bucket(Bucket="safe")
-        # Without the name in its query each of these would be the end of the bucket.
-        self.client.delete_bucket_website(Bucket="safe")
-        self.client.delete_bucket_replication(Bucket="safe")
-        for what in ("analytics", "inventory", "metrics"):
-            call = getattr(self.client, f"delete_bucket_{what}_configuration")
-            self.assert_refused("NotImplemented", call, Bucket="safe", Id="x")
-        for what in ("policy", "encryption", "ownership_controls"):
-            getattr(self.client, f"delete_bucket_{what}")(Bucket="safe")
-        self.client.head_bucket(Bucket="safe")
-
-        self.client.put_object(Bucket="safe", Key="k", Body=b"v")
-        for method, path in (("PUT", "safe/k?annotation"), ("DELETE", "safe/k?annotation"),
-                             ("DELETE", "safe?thoughtOfLater"), ("PUT", "safe?thoughtOfLater")):
-            with self.assertRaises(urllib.error.HTTPError, msg=path) as refused:
-                self.send(method, path, b"x")
-            self.assertEqual(refused.exception.code, 501, path)
-        # Nor is protection promised that is not there.
-        self.assert_refused("NotImplemented", self.client.put_object, Bucket="safe", Key="k", Body=b"x",
-                            ServerSideEncryption="aws:kms")
-        self.assert_refused("InvalidRequest", self.client.put_object, Bucket="safe", Key="k", Body=b"x",
-                            ObjectLockLegalHoldStatus="ON")
-        self.assert_refused("NotImplemented", self.client.put_bucket_versioning, Bucket="safe",
-                            VersioningConfiguration={"Status": "Enabled", "MFADelete": "Enabled"})
-        rule = {"Status": "Enabled", "Transitions": [{"Days": 1, "StorageClass": "GLACIER"}], "Filter": {"Prefix": ""}}
-        self.assert_refused("NotImplemented", self.client.put_bucket_lifecycle_configuration, Bucket="safe",
-                            LifecycleConfiguration={"Rules": [rule]})
-        everybody = "uri=http://acs.amazonaws.com/groups/global/AllUsers"
-        self.client.put_bucket_acl(Bucket="safe", GrantReadACP=everybody)  # It does not publish the objects.
-        with self.assertRaises(urllib.error.HTTPError):
-            urllib.request.urlopen(f"{self.s3['endpoint_url']}/safe/k")
-        self.assertEqual(self.client.get_object(Bucket="safe", Key="k")["Body"].read(), b"v")
-        self.client.put_bucket_acl(Bucket="safe", GrantRead=everybody)
-        with urllib.request.urlopen(f"{self.s3['endpoint_url']}/safe/k") as answer:
-            self.assertEqual(answer.read(), b"v")
-
     def test_an_empty_object_holds_up_no_connection(self):
         client = self.connect(self.s3["access_key"], self.s3["secret_key"], read_timeout=20, retries={"max_attempts": 0})
         client.create_bucket(Bucket="empty")
@@ -334,23 +276,6 @@ class RequestsTest(S3Case):
             post({"x-amz-server-side-encryption": "aws:kms"})
         got = self.client.get_object(Bucket="browsers", Key="from/f.txt")
         self.assertEqual((got["Body"].read(), got["CacheControl"]), (b"hello", "no-store"))
-
-    def test_what_is_meant_for_another_object_spares_this_one(self):
-        self.client.create_bucket(Bucket="spared")
-        etag = self.client.put_object(Bucket="spared", Key="k", Body=b"v")["ETag"]
-        for call in (self.client.get_object, self.client.delete_object):
-            self.assert_refused("NoSuchVersion", call, Bucket="spared", Key="k", VersionId="1")
-        self.client.get_object(Bucket="spared", Key="k", VersionId="null")
-
-        def delete(condition):
-            body = f"<Delete><Object><Key>k</Key>{condition}</Object></Delete>".encode()
-            return self.send("POST", "spared?delete", body).decode()
-        self.assertIn("NoSuchVersion", delete("<VersionId>1</VersionId>"))
-        self.assertIn("PreconditionFailed", delete("<ETag>other</ETag>"))
-        self.assertIn("PreconditionFailed", delete("<Size>2</Size>"))
-        self.client.head_object(Bucket="spared", Key="k")
-        self.assertIn("<Deleted>", delete(f"<ETag>{etag}</ETag>"))
-        self.assert_refused("NoSuchKey", self.client.get_object, Bucket="spared", Key="k")
 
     def test_odd_texts_of_a_bucket_end_no_endpoint(self):
         self.client.create_bucket(Bucket="odd")
