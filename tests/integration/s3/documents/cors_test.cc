@@ -7,7 +7,7 @@ namespace {
 class CorsDocumentTest : public DocumentCase {
  protected:
   Reply PutRules(const Strings& rules) const {
-    return root_.Put(bucket_ + "?cors", XmlList("CORSConfiguration", "CORSRule", rules));
+    return client_.Send("PUT", bucket_ + "?cors", {}, CorsXml(rules));
   }
   int Preflight(const std::string& origin, const std::string& method) const {
     const Headers headers = {{"Origin", origin}, {"Access-Control-Request-Method", method}};
@@ -29,16 +29,16 @@ TEST_F(CorsDocumentTest, AnInvalidRuleIsRefused) {
   const std::string origin = "<AllowedOrigin>*</AllowedOrigin>";
   const std::string method = "<AllowedMethod>GET</AllowedMethod>";
   const std::string valid = origin + method;
-  EXPECT_THAT(PutRules({}), IsError(400));
-  EXPECT_THAT(PutRules(Strings(101, valid)), IsError(400));
+  EXPECT_THAT(PutRules({}), HasStatus(400));
+  EXPECT_THAT(PutRules(Strings(101, valid)), HasStatus(400));
   for (const std::string& rule : {origin, method, valid + "<AllowedMethod>FETCH</AllowedMethod>",
                                   valid + "<AllowedOrigin>https://*.*.example</AllowedOrigin>",
                                   valid + "<AllowedHeader>x-*-*</AllowedHeader>",
                                   valid + "<MaxAgeSeconds>long</MaxAgeSeconds>",
                                   valid + "<AllowedHeaders>*</AllowedHeaders>"}) {
-    EXPECT_THAT(PutRules({rule}), IsError(400)) << rule;
+    EXPECT_THAT(PutRules({rule}), HasStatus(400)) << rule;
   }
-  EXPECT_THAT(root_.Get(bucket_ + "?cors"), IsError(404, "NoSuchCORSConfiguration"));
+  EXPECT_THAT(root_.Get(bucket_ + "?cors"), IsS3Error(404, "NoSuchCORSConfiguration"));
 }
 
 }  // namespace

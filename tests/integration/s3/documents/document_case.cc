@@ -5,20 +5,11 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "catalog/protocol/uri_coding.h"
 #include "s3/auth/signature_v4.h"
 
 namespace ballast::harness::documents {
-
-::testing::Matcher<Reply> IsError(int status, const std::string& code) {
-  const auto has_status = ::testing::Field("status", &Reply::status, status);
-  if (code.empty()) return has_status;
-  return ::testing::AllOf(has_status, ::testing::Field("code", &Reply::code, code));
-}
-
-::testing::Matcher<Reply> IsRejected() { return ::testing::AnyOf(IsError(400), IsError(501)); }
 
 std::string Repeated(const std::string& text, size_t times) {
   return absl::StrJoin(Strings(times, text), "");
@@ -54,12 +45,6 @@ std::string Unescaped(const std::string& text) {
                                     {"\r", "\n"}});
 }
 
-Strings KeysIn(const Actor& actor, const std::string& bucket) {
-  Strings keys = actor.Get(bucket + "?list-type=2").Must().XmlAll("Key");
-  for (std::string& key : keys) key = Unescaped(key);
-  return keys;
-}
-
 Signer::Signer(const Actor& actor)
     : actor_(actor), time_(absl::FormatTime("%Y%m%dT%H%M%SZ", absl::Now(), absl::UTCTimeZone())) {}
 
@@ -80,55 +65,6 @@ std::string Signer::SignRequest(const std::string& canonical_request) const {
 
 std::string DocumentCase::PathOf(const std::string& key) const {
   return bucket_ + "/" + s3::UriEncode(key, s3::Slash::kKept);
-}
-
-Headers DocumentCase::TagsOf(const std::string& path) const {
-  const Reply reply = root_.Get(path + "?tagging").Must();
-  const Strings keys = reply.XmlAll("Key");
-  const Strings values = reply.XmlAll("Value");
-  Headers tags;
-  for (size_t i = 0; i < keys.size(); ++i) tags[keys[i]] = values.at(i);
-  return tags;
-}
-
-Reply DocumentCase::PutPresigned(const std::string& path, Headers query,
-                                 const std::string& body) const {
-  const Signer signer(root_);
-  query["X-Amz-Algorithm"] = Signer::kAlgorithm;
-  query["X-Amz-Credential"] = signer.Credential();
-  query["X-Amz-Date"] = signer.time();
-  query["X-Amz-Expires"] = "3600";
-  query["X-Amz-SignedHeaders"] = "host";
-  for (auto& [name, value] : query) value = s3::UriEncode(value, s3::Slash::kEncoded);
-  const std::string encoded = absl::StrJoin(query, "&", absl::PairFormatter("="));
-  const std::string signature = signer.SignRequest(absl::StrCat(
-      "PUT\n", path, "\n", encoded, "\nhost:", absl::StripPrefix(store_.url(), "http://"),
-      "\n\nhost\nUNSIGNED-PAYLOAD"));
-  return anonymous_.Put(absl::StrCat(path, "?", encoded, "&X-Amz-Signature=", signature), body);
-}
-
-std::map<std::string, DocumentCase::Writer> DocumentCase::Writers() const {
-  Write("source", "new");
-  std::map<std::string, Writer> writers;
-  writers["put"] = [this](const std::string& key, const Headers& attributes) {
-    return root_.Put(PathOf(key), "new", attributes);
-  };
-  writers["query"] = [this](const std::string& key, const Headers& attributes) {
-    return PutPresigned(PathOf(key), attributes, "new");
-  };
-  writers["copy"] = [this](const std::string& key, const Headers& attributes) {
-    const Headers replace = {{"x-amz-metadata-directive", "REPLACE"},
-                             {"x-amz-tagging-directive", "REPLACE"}};
-    return Copy(root_, PathOf("source"), PathOf(key), Merged(replace, attributes));
-  };
-  writers["multipart"] = [this](const std::string& key, const Headers& attributes) {
-    Reply created = root_.Post(PathOf(key) + "?uploads", "", attributes);
-    if (!created.ok()) return created;
-    const std::string upload = PathOf(key) + "?uploadId=" + created.Xml("UploadId");
-    const Reply part = root_.Put(upload + "&partNumber=1", "new").Must();
-    return CompleteUpload(root_, upload, {{1, part.Header("etag")}});
-  };
-  return writers;
 }
 
 Reply DocumentCase::PostForm(const Form& form) const {

@@ -1,23 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "tests/integration/s3/handlers/handler_case.h"
+#include "tests/integration/s3/handlers/exact_client.h"
 
 namespace ballast::harness::documents {
 
 using Pairs = std::vector<std::pair<std::string, std::string>>;
-
-// An empty `code` matches any.
-::testing::Matcher<Reply> IsError(int status, const std::string& code = "");
-// Invalid or not implemented.
-::testing::Matcher<Reply> IsRejected();
 
 std::string Repeated(const std::string& text, size_t times);
 // <root><item>...</item><item>...</item></root>
@@ -27,9 +20,7 @@ std::string LifecycleOf(const Strings& rules);
 // Resolves the references that the endpoint writes into XML text.
 std::string Unescaped(const std::string& text);
 
-Strings KeysIn(const Actor& actor, const std::string& bucket);
-
-// Signature Version 4 as of now, for the requests that an Actor does not sign.
+// Signature Version 4 as of now, for the requests that an ExactClient does not send.
 class Signer {
  public:
   explicit Signer(const Actor& actor);
@@ -58,19 +49,10 @@ struct Form {
   Headers headers = {};
 };
 
-class DocumentCase : public HandlerCase {
+class DocumentCase : public ExactCase {
  protected:
-  using Writer = std::function<Reply(const std::string& key, const Headers& attributes)>;
-
   // URL-encoded.
   std::string PathOf(const std::string& key) const;
-  Strings Keys() const { return KeysIn(root_, bucket_); }
-  // Of an object or a bucket.
-  Headers TagsOf(const std::string& path) const;
-
-  Reply PutPresigned(const std::string& path, Headers query, const std::string& body) const;
-  // By name, each operation that stores "new" with attributes. Creates the object "source".
-  std::map<std::string, Writer> Writers() const;
 
   Reply PostForm(const Form& form) const;
   // The key and a signed policy with `conditions`, those for the signature's fields, and no others.

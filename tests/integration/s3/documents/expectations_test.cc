@@ -39,7 +39,7 @@ TEST_F(ClientExpectationTest, OpenTofuReadsBackTheMinimumSizeOfTransitions) {
     EXPECT_EQ(root_.Put(target, rules, headers).Must().Header(minimum), expected);
     EXPECT_EQ(root_.Get(target).Must().Header(minimum), expected);
   }
-  EXPECT_THAT(root_.Put(target, rules, {{minimum, "small"}}), IsError(400));
+  EXPECT_THAT(root_.Put(target, rules, {{minimum, "small"}}), HasStatus(400));
 }
 
 TEST_F(ClientExpectationTest, ATransitionOfVersionsIsRefusedUnlessTheRuleHasItAlready) {
@@ -47,7 +47,7 @@ TEST_F(ClientExpectationTest, ATransitionOfVersionsIsRefusedUnlessTheRuleHasItAl
       "<NoncurrentVersionTransition><NoncurrentDays>1</NoncurrentDays>"
       "<StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition>";
   const std::string rules = LifecycleOf({kNineDaysRule + transition});
-  EXPECT_THAT(root_.Put(bucket_ + "?lifecycle", rules), IsError(501));
+  EXPECT_THAT(root_.Put(bucket_ + "?lifecycle", rules), HasStatus(501));
   const std::string body = client::DecodeEnvelope(ReadBucketRecord(store_, bucket_)).value().body;
   Json record = Json::parse(body);
   record["lifecycle"] = rules;
@@ -57,22 +57,22 @@ TEST_F(ClientExpectationTest, ATransitionOfVersionsIsRefusedUnlessTheRuleHasItAl
 
 TEST_F(ClientExpectationTest, ExtensionsOfMinioThatAreNotCarriedOutAreRefused) {
   const std::string extract = "X-Amz-Meta-Snowball-Auto-Extract";
-  for (const auto& [way, write] : Writers()) {
-    EXPECT_THAT(write("k.tar", {{extract, "true"}}), IsError(501)) << way;
+  for (const auto& [way, write] : client_.Writers(bucket_)) {
+    EXPECT_THAT(write(PathOf("k.tar"), {{extract, "true"}}), HasStatus(501)) << way;
   }
-  EXPECT_THAT(PostForm({.key = "k.tar", .fields = {{extract, "true"}}}), IsError(501));
-  EXPECT_THAT(root_.Get(bucket_, {{"x-minio-extract", "true"}}), IsError(501));
+  EXPECT_THAT(PostForm({.key = "k.tar", .fields = {{extract, "true"}}}), HasStatus(501));
+  EXPECT_THAT(root_.Get(bucket_, {{"x-minio-extract", "true"}}), HasStatus(501));
   EXPECT_THAT(root_.Post(bucket_ + "?delete", "<Delete><Object><Key>source</Key></Object></Delete>",
                          {{"x-minio-force-delete", "true"}}),
-              IsError(501));
-  EXPECT_EQ(Keys(), Strings{"source"});
+              HasStatus(501));
+  EXPECT_EQ(client_.Keys(bucket_), Strings{"source"});
 }
 
 TEST_F(ClientExpectationTest, AStorageClassIsReturnedAsGiven) {
   const std::string header = "x-amz-storage-class";
-  for (const auto& [way, write] : Writers()) {
+  for (const auto& [way, write] : client_.Writers(bucket_)) {
     SCOPED_TRACE(way);
-    write(way, {{header, "REDUCED_REDUNDANCY"}}).Must();
+    write(PathOf(way), {{header, "REDUCED_REDUNDANCY"}}).Must();
     EXPECT_EQ(root_.Head(PathOf(way)).Must().Header(header), "REDUCED_REDUNDANCY");
     for (const char* query : {"?prefix=", "?versions&prefix="}) {
       EXPECT_EQ(root_.Get(bucket_ + query + way).Must().XmlAll("StorageClass"),
@@ -142,7 +142,7 @@ TEST(BucketNameExpectationTest, ANewBucketNeedsANameThatFitsIntoAHostName) {
   TestStore store;
   const Actor root = store.Root();
   for (const char* bucket : {"/10.0.0.1", "/a..b", "/a.-b", "/a-.b"}) {
-    EXPECT_THAT(root.Put(bucket), IsError(400, "InvalidBucketName")) << bucket;
+    EXPECT_THAT(root.Put(bucket), IsS3Error(400, "InvalidBucketName")) << bucket;
   }
   root.Put("/cafe").Must();
   WriteBucketRecord(store, "/a..b", ReadBucketRecord(store, "/cafe"));
@@ -156,11 +156,12 @@ TEST_F(ClientExpectationTest, DeletingWhatExistsCanBeRepeatedInAVersionedBucket)
   const std::string etag = root_.Put(object_, "old").Must().Header("etag");
   for (int i = 0; i < 2; ++i) root_.Delete(object_, {{"If-Match", "*"}}).Must();
   EXPECT_EQ(root_.Get(bucket_ + "?versions").Must().XmlAll("DeleteMarker").size(), 1);
-  EXPECT_THAT(root_.Delete(object_, {{"If-Match", etag}}), IsError(412));
+  EXPECT_THAT(root_.Delete(object_, {{"If-Match", etag}}), HasStatus(412));
 }
 
 TEST_F(ClientExpectationTest, BunPresignsUploadsWithAResponseHeader) {
-  PutPresigned(object_, {{"response-content-type", "text/plain"}}, "new").Must();
+  client_.SendPresigned("PUT", WithQuery(object_, {{"response-content-type", "text/plain"}}), "new")
+      .Must();
   EXPECT_EQ(Read("k"), "new");
 }
 

@@ -12,13 +12,6 @@ using ::testing::AnyOf;
 // Every field is honoured or refused, and the policy limits all that is stored.
 using BrowserFormTest = DocumentCase;
 
-constexpr char kEtagOfNew[] = "\"22af645d1859cb5ca6da0c484f1f37ea\"";
-
-// 4xx, and not because the test signed its request incorrectly.
-bool IsClientError(const Reply& reply) {
-  return reply.status / 100 == 4 && reply.code != "SignatureDoesNotMatch";
-}
-
 TEST_F(BrowserFormTest, TheFieldsAreStored) {
   const Pairs stored = {{"Content-Type", "text/plain"},
                         {"Cache-Control", "no-store"},
@@ -37,7 +30,7 @@ TEST_F(BrowserFormTest, TheFieldsAreStored) {
   for (const auto& [name, value] : stored) {
     EXPECT_THAT(headers, ::testing::Contains(::testing::Pair(absl::AsciiStrToLower(name), value)));
   }
-  EXPECT_EQ(TagsOf(object_), (Headers{{"a", "1"}, {"bc", "2"}}));
+  EXPECT_EQ(client_.Tags(object_), (Strings{"a=1", "bc=2"}));
 }
 
 TEST_F(BrowserFormTest, AFieldThatCannotBeHonouredIsRefused) {
@@ -55,7 +48,7 @@ TEST_F(BrowserFormTest, AFieldThatCannotBeHonouredIsRefused) {
   for (const auto& [name, value, status] : cases) {
     SCOPED_TRACE(name);
     Write("k", "old");
-    EXPECT_THAT(PostForm({.fields = {{name, value}}}), IsError(status));
+    EXPECT_THAT(PostForm({.fields = {{name, value}}}), HasStatus(status));
     EXPECT_EQ(Read("k"), "old");
   }
 }
@@ -73,9 +66,9 @@ TEST_F(BrowserFormTest, AConditionIsNotDropped) {
 TEST_F(BrowserFormTest, AFieldNameThatIsNoHeaderNameIsRefused) {
   for (const char* name : {"x-amz-meta-a\nSet-Cookie: a=1\nb", "x-amz-meta-a\rb", "x-amz-meta-a: b",
                            "x-amz-meta-a b", "x-amz-meta-ü"}) {
-    EXPECT_THAT(PostForm({.fields = {{name, "1"}}}), IsError(400)) << name;
+    EXPECT_THAT(PostForm({.fields = {{name, "1"}}}), HasStatus(400)) << name;
   }
-  EXPECT_THAT(root_.Get(object_), IsError(404, "NoSuchKey"));
+  ExpectMissing(object_);
 }
 
 TEST_F(BrowserFormTest, AFieldValueAddsNoHeaderToAResponse) {
@@ -101,7 +94,7 @@ TEST_F(BrowserFormTest, TheFileNameIsExpandedInEveryField) {
 }
 
 TEST_F(BrowserFormTest, AnEmptyKeyIsRefused) {
-  EXPECT_THAT(PostForm({.key = "${filename}", .filename = ""}), IsError(400));
+  EXPECT_THAT(PostForm({.key = "${filename}", .filename = ""}), HasStatus(400));
 }
 
 TEST_F(BrowserFormTest, EveryTypeOfAListMustHaveTheAllowedPrefix) {
@@ -110,9 +103,9 @@ TEST_F(BrowserFormTest, EveryTypeOfAListMustHaveTheAllowedPrefix) {
     return PostForm({.fields = {{name, value}}, .conditions = std::vector<Json>(1, condition)});
   };
   for (const char* types : {"image/png,text/html", "image/png, text/html", "text/html,image/png"}) {
-    EXPECT_THAT(post("Content-Type", types, "image/"), IsError(403)) << types;
+    EXPECT_THAT(post("Content-Type", types, "image/"), HasStatus(403)) << types;
   }
-  EXPECT_THAT(root_.Get(object_), IsError(404, "NoSuchKey"));
+  ExpectMissing(object_);
   post("Content-Type", "image/png,image/gif", "image/").Must();
   post("x-amz-meta-a", "a,b", "a").Must();
 }
@@ -126,11 +119,11 @@ TEST_F(BrowserFormTest, ARepeatedFieldDoesNotEvadeThePolicy) {
                                              std::tuple("x-amz-meta-user", "me", "admin")}) {
     SCOPED_TRACE(name);
     const std::string upper = absl::AsciiStrToUpper(name);
-    EXPECT_PRED1(IsClientError, post({{name, allowed}, {upper, other}}, name, allowed));
-    EXPECT_PRED1(IsClientError, post({{name, other}, {upper, allowed}}, name, allowed));
+    EXPECT_THAT(post({{name, allowed}, {upper, other}}, name, allowed), IsClientError());
+    EXPECT_THAT(post({{name, other}, {upper, allowed}}, name, allowed), IsClientError());
   }
-  EXPECT_PRED1(IsClientError, post({{"key", "other"}}, "key", "k"));
-  EXPECT_EQ(Keys(), Strings{});
+  EXPECT_THAT(post({{"key", "other"}}, "key", "k"), IsClientError());
+  EXPECT_EQ(client_.Keys(bucket_), Strings{});
 }
 
 TEST_F(BrowserFormTest, AHeaderDoesNotEvadeThePolicy) {
@@ -138,7 +131,7 @@ TEST_F(BrowserFormTest, AHeaderDoesNotEvadeThePolicy) {
       PostForm({.headers = {{"x-amz-meta-user", "admin"}, {"x-amz-tagging", "a=1"}}});
   if (reply.status == 204) {
     EXPECT_FALSE(root_.Head(object_).Must().headers.contains("x-amz-meta-user"));
-    EXPECT_EQ(TagsOf(object_), Headers{});
+    EXPECT_EQ(client_.Tags(object_), Strings{});
   } else {
     EXPECT_THAT(reply.status, AnyOf(400, 403, 501));
   }
@@ -150,11 +143,11 @@ TEST_F(BrowserFormTest, EveryLengthRangeApplies) {
   for (const auto& conditions : {ranges, std::vector<Json>(ranges.rbegin(), ranges.rend())}) {
     SCOPED_TRACE(Json(conditions).dump());
     EXPECT_THAT(PostForm({.content = "12345", .conditions = conditions}),
-                IsError(400, "EntityTooLarge"));
+                IsS3Error(400, "EntityTooLarge"));
     EXPECT_THAT(PostForm({.content = "1", .conditions = conditions}),
-                IsError(400, "EntityTooSmall"));
+                IsS3Error(400, "EntityTooSmall"));
   }
-  EXPECT_THAT(root_.Get(object_), IsError(404, "NoSuchKey"));
+  ExpectMissing(object_);
   PostForm({.content = "1234", .conditions = ranges}).Must();
 }
 
@@ -167,16 +160,16 @@ TEST_F(BrowserFormTest, APolicyMustNameTheBucketAndTheKey) {
   const Json other = {{"bucket", "other"}};
   for (const Json& conditions :
        {Json::array({key}), Json::array({bucket}), Json::array({other, key})}) {
-    EXPECT_THAT(post(conditions), IsError(403, "AccessDenied")) << conditions.dump();
+    EXPECT_THAT(post(conditions), IsS3Error(403, "AccessDenied")) << conditions.dump();
   }
-  EXPECT_THAT(root_.Get(object_), IsError(404, "NoSuchKey"));
+  ExpectMissing(object_);
   post(Json::array({bucket, key})).Must();
 }
 
 TEST_F(BrowserFormTest, AFormWithoutAPolicyCannotWriteToAPublicBucket) {
   const std::string bucket = NewBucket(root_, {}, CannedAcl("public-read"));
-  EXPECT_THAT(PostFields(bucket, {.fields = {{"key", "k"}}}), IsError(403, "AccessDenied"));
-  EXPECT_THAT(root_.Get(bucket + "/k"), IsError(404, "NoSuchKey"));
+  EXPECT_THAT(PostFields(bucket, {.fields = {{"key", "k"}}}), IsS3Error(403, "AccessDenied"));
+  ExpectMissing(bucket + "/k");
 }
 
 TEST_F(BrowserFormTest, TheResponseHasTheUrlOfTheObject) {
@@ -194,7 +187,7 @@ TEST_F(BrowserFormTest, TheResponseHasTheUrlOfTheObject) {
   }
   EXPECT_EQ(Unescaped(reply.Xml("PostResponse")),
             absl::StrCat("<Location>", url, "</Location><Bucket>", bucket_.substr(1),
-                         "</Bucket><Key>a b</Key><ETag>", kEtagOfNew, "</ETag>"));
+                         "</Bucket><Key>a b</Key><ETag>", ReferenceEtag("new"), "</ETag>"));
   EXPECT_THAT(reply.body, ::testing::Not(::testing::HasSubstr("xmlns")));
 }
 
@@ -206,9 +199,8 @@ TEST_F(BrowserFormTest, BothRedirectFieldsRedirect) {
     const std::string location = reply.Header("Location");
     Strings query = absl::StrSplit(location.substr(location.find('?') + 1), '&');
     for (std::string& one : query) one = s3::UriDecode(one, s3::Plus::kIsSpace).value();
-    EXPECT_THAT(query,
-                ::testing::UnorderedElementsAre("id=1", "bucket=" + bucket_.substr(1), "key=a&b",
-                                                absl::StrCat("etag=", kEtagOfNew)));
+    EXPECT_THAT(query, ::testing::UnorderedElementsAre("id=1", "bucket=" + bucket_.substr(1),
+                                                       "key=a&b", "etag=" + ReferenceEtag("new")));
   }
 }
 

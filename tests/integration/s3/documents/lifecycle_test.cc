@@ -10,8 +10,8 @@ const std::string kEnabled = "<Status>Enabled</Status>";
 const std::string kDisabled = "<Status>Disabled</Status>";
 const std::string kLogsFilter = "<Filter><Prefix>logs/</Prefix></Filter>";
 const std::string kAfterOneDay = "<Expiration><Days>1</Days></Expiration>";
-const std::string kPastDate = "<Date>2020-01-01T00:00:00Z</Date>";
-const std::string kExpired = "<Expiration>" + kPastDate + "</Expiration>";
+const std::string kDateIn2020 = "<Date>2020-01-01T00:00:00Z</Date>";
+const std::string kExpired = "<Expiration>" + kDateIn2020 + "</Expiration>";
 constexpr char kHttpDateFormat[] = "%a, %d %b %Y %H:%M:%S GMT";
 
 std::string AbortAfter(int days) {
@@ -36,11 +36,12 @@ class LifecycleSweepTest : public ::testing::Test {
     store_.Start();
   }
   bool Expires(const std::string& bucket, const std::string& key) const {
-    return Eventually([&] { return !absl::c_linear_search(KeysIn(root_, bucket), key); });
+    return Eventually([&] { return !absl::c_linear_search(client_.Keys(bucket), key); });
   }
 
   TestStore store_;
   const Actor root_ = store_.Root();
+  const ExactClient client_{root_};
 };
 
 TEST_F(LifecycleSweepTest, ARuleExpiresExactlyTheObjectsWithItsWholePrefix) {
@@ -60,7 +61,7 @@ TEST_F(LifecycleSweepTest, ARuleExpiresExactlyTheObjectsWithItsWholePrefix) {
   Restart();
   for (const auto& [bucket, selection] : selections) {
     ASSERT_TRUE(Expires(bucket, "logs/tmp/old")) << selection;
-    EXPECT_EQ(KeysIn(root_, bucket), Strings{"logs/keep"}) << selection;
+    EXPECT_EQ(client_.Keys(bucket), Strings{"logs/keep"}) << selection;
   }
 }
 
@@ -74,7 +75,7 @@ TEST_F(LifecycleSweepTest, ARuleExpiresOnlyTheObjectsThatMeetAllItsConditions) {
   put("logs/other%20value", 3, "a=1&b=22");
   put("logs/small", 2, "a=1&b=2");
   put("logs/large", 4, "a=1&b=2");
-  const Strings kept = KeysIn(root_, "/files");
+  const Strings kept = client_.Keys("/files");
   put("logs/due", 3, "a=1&b=2&c=3");
   const std::string filter =
       "<Filter><And><Prefix>logs/</Prefix><Tag><Key>b</Key><Value>2</Value></Tag>"
@@ -83,13 +84,13 @@ TEST_F(LifecycleSweepTest, ARuleExpiresOnlyTheObjectsThatMeetAllItsConditions) {
   root_.Put("/files?lifecycle", LifecycleOf({kEnabled + kExpired + filter})).Must();
   Restart();
   ASSERT_TRUE(Expires("/files", "logs/due"));
-  EXPECT_EQ(KeysIn(root_, "/files"), kept);
+  EXPECT_EQ(client_.Keys("/files"), kept);
 }
 
 class LifecycleDocumentTest : public DocumentCase {
  protected:
   Reply PutRules(const Strings& rules) const {
-    return root_.Put(bucket_ + "?lifecycle", LifecycleOf(rules));
+    return client_.Send("PUT", bucket_ + "?lifecycle", {}, LifecycleOf(rules));
   }
 };
 
@@ -108,7 +109,7 @@ TEST_F(LifecycleDocumentTest, AnInvalidRuleIsRefusedAndLeavesTheOldRules) {
   PutRules({"<ID>old</ID>" + valid}).Must();
 
   const std::map<std::string, Strings> cases = {
-      {"days and date", expiration("<Days>1</Days>" + kPastDate)},
+      {"days and date", expiration("<Days>1</Days>" + kDateIn2020)},
       {"empty expiration", expiration("")},
       {"zero days", expiration("<Days>0</Days>")},
       {"negative days", expiration("<Days>-1</Days>")},
@@ -132,7 +133,7 @@ TEST_F(LifecycleDocumentTest, AnInvalidRuleIsRefusedAndLeavesTheOldRules) {
       {"long id", {"<ID>" + Repeated("i", 256) + "</ID>" + valid}},
       {"too many", too_many},
       {"abort without days", {kEnabled + kLogsFilter + "<AbortIncompleteMultipartUpload/>"}}};
-  for (const auto& [name, rules] : cases) EXPECT_THAT(PutRules(rules), IsError(400)) << name;
+  for (const auto& [name, rules] : cases) EXPECT_THAT(PutRules(rules), HasStatus(400)) << name;
 
   const std::string tag = "<Tag><Key>a</Key><Value>1</Value></Tag>";
   const std::string sizes =
@@ -142,12 +143,12 @@ TEST_F(LifecycleDocumentTest, AnInvalidRuleIsRefusedAndLeavesTheOldRules) {
                "<Tag><Value>1</Value></Tag>", "<ObjectSizeLessThan>nine</ObjectSizeLessThan>",
                "<And>" + sizes + "</And>", "<And><Suffix>.log</Suffix></And>",
                "<prefix>logs/</prefix>"}) {
-    EXPECT_THAT(PutRules(selection("<Filter>" + content + "</Filter>")), IsError(400)) << content;
+    EXPECT_THAT(PutRules(selection("<Filter>" + content + "</Filter>")), HasStatus(400)) << content;
   }
   for (const std::string& action : Strings{
            "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>",
            AbortAfter(1)}) {
-    EXPECT_THAT(PutRules({kEnabled + "<Filter>" + tag + "</Filter>" + action}), IsError(400))
+    EXPECT_THAT(PutRules({kEnabled + "<Filter>" + tag + "</Filter>" + action}), HasStatus(400))
         << action;
   }
   EXPECT_EQ(root_.Get(bucket_ + "?lifecycle").Must().XmlAll("ID"), Strings{"old"});
@@ -178,12 +179,10 @@ TEST_F(LifecycleDocumentTest, ExpiryIsReportedAndRoundedUpToMidnight) {
               ::testing::MatchesRegex(
                   R"(expiry-date="Fri, 01 Jan 2100 00:00:00 GMT", rule-id="by(%20|\+)date")"));
 
-  auto writers = Writers();
-  writers["form"] = [&](const std::string& key, const Headers&) { return PostForm({.key = key}); };
-  for (const auto& [way, write] : writers) {
+  for (const auto& [way, write] : client_.WritersAndForm(bucket_)) {
     SCOPED_TRACE(way);
     const std::string key = "logs/" + way;
-    const Reply written = write(key, {}).Must();
+    const Reply written = write(PathOf(key), {}).Must();
     const Reply head = root_.Head(PathOf(key)).Must();
     const std::string date = MidnightAfter(kHttpDateFormat, head.Header("last-modified"), 10);
     for (const Reply& reply : {written, head, root_.Get(PathOf(key)).Must()}) {

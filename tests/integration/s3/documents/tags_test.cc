@@ -6,9 +6,19 @@
 namespace ballast::harness::documents {
 namespace {
 
-using TagDocumentTest = DocumentCase;
+class TagDocumentTest : public DocumentCase {
+ protected:
+  Reply PutTags(const std::string& path, const std::string& body) const {
+    return client_.Send("PUT", path + "?tagging", {}, body);
+  }
+  void ExpectTags(const std::string& path, const Pairs& tags) const {
+    Strings expected;
+    for (const auto& [key, value] : tags) expected.push_back(absl::StrCat(key, "=", value));
+    EXPECT_THAT(client_.Tags(path), ::testing::UnorderedElementsAreArray(expected)) << path;
+  }
+};
 
-Headers TaggingHeader(const Pairs& tags) {
+Fields TaggingHeader(const Pairs& tags) {
   return {{"x-amz-tagging", absl::StrJoin(tags, "&", absl::PairFormatter("="))}};
 }
 
@@ -22,8 +32,8 @@ TEST_F(TagDocumentTest, TagsKeepTheirWholeText) {
   Write("k", "old");
   const std::string body = TaggingOf({{"a<!--x-->b", "c<![CDATA[+d]]>"}, {"e", " f "}, {"g", ""}});
   for (const std::string& path : {object_, bucket_}) {
-    root_.Put(path + "?tagging", body).Must();
-    EXPECT_EQ(TagsOf(path), (Headers{{"ab", "c+d"}, {"e", " f "}, {"g", ""}})) << path;
+    PutTags(path, body).Must();
+    ExpectTags(path, {{"ab", "c+d"}, {"e", " f "}, {"g", ""}});
   }
 }
 
@@ -40,16 +50,16 @@ TEST_F(TagDocumentTest, TagsUpToTheLimitsAreStored) {
       {bucket_, most}};
   for (const auto& [path, tags] : cases) {
     SCOPED_TRACE(absl::StrCat(tags.size(), " tags of ", path));
-    root_.Put(path + "?tagging", TaggingOf(tags)).Must();
-    EXPECT_EQ(TagsOf(path), Headers(tags.begin(), tags.end()));
+    PutTags(path, TaggingOf(tags)).Must();
+    ExpectTags(path, tags);
   }
-  const Headers metadata = {{"x-amz-meta-a", Repeated("x", 2000)}};
-  root_.Put(object_, "old", Merged(TaggingHeader(longest), metadata)).Must();
-  EXPECT_EQ(TagsOf(object_), Headers(longest.begin(), longest.end()));
+  client_.Store(object_, "old",
+                Joined(TaggingHeader(longest), {{"x-amz-meta-a", Repeated("x", 2000)}}));
+  ExpectTags(object_, longest);
 }
 
 TEST_F(TagDocumentTest, TagsBeyondTheLimitsAreRefusedOnEveryWrite) {
-  const auto writers = Writers();
+  const auto writers = client_.Writers(bucket_);
   Write("k", "old");
   const std::map<std::string, Pairs> cases = {{"long key", {{Repeated("k", 129), "v"}}},
                                               {"long value", {{"k", Repeated("v", 257)}}},
@@ -59,17 +69,19 @@ TEST_F(TagDocumentTest, TagsBeyondTheLimitsAreRefusedOnEveryWrite) {
                                               {"many", NumberedTags(11)}};
   for (const auto& [name, tags] : cases) {
     SCOPED_TRACE(name);
-    const std::string code = name == "many" ? "" : "InvalidTag";
-    EXPECT_THAT(root_.Put(object_ + "?tagging", TaggingOf(tags)), IsError(400, code));
-    EXPECT_THAT(PostForm({.key = "form", .fields = {{"tagging", TaggingOf(tags)}}}), IsError(400));
+    ::testing::Matcher<Reply> is_refused = IsS3Error(400, "InvalidTag");
+    if (name == "many") is_refused = HasStatus(400);
+    EXPECT_THAT(PutTags(object_, TaggingOf(tags)), is_refused);
+    EXPECT_THAT(PostForm({.key = "form", .fields = {{"tagging", TaggingOf(tags)}}}),
+                HasStatus(400));
     for (const auto& [way, write] : writers) {
-      EXPECT_THAT(write(way, TaggingHeader(tags)), IsError(400)) << way;
+      EXPECT_THAT(write(PathOf(way), TaggingHeader(tags)), HasStatus(400)) << way;
     }
     const Pairs of_bucket = name == "many" ? NumberedTags(51) : tags;
-    EXPECT_THAT(root_.Put(bucket_ + "?tagging", TaggingOf(of_bucket)), IsError(400, code));
+    EXPECT_THAT(PutTags(bucket_, TaggingOf(of_bucket)), is_refused);
   }
-  EXPECT_EQ(Keys(), (Strings{"k", "source"}));
-  EXPECT_EQ(TagsOf(object_), Headers{});
+  EXPECT_EQ(client_.Keys(bucket_), (Strings{"k", "source"}));
+  ExpectTags(object_, {});
 }
 
 TEST_F(TagDocumentTest, AMalformedTagSetLeavesTheTags) {
@@ -80,9 +92,9 @@ TEST_F(TagDocumentTest, AMalformedTagSetLeavesTheTags) {
           "<Tagging><TagSet><tag><Key>b</Key><Value>2</Value></tag></TagSet></Tagging>",
           "<Tagging><TagSet><Tag><Value>2</Value></Tag></TagSet></Tagging>"}) {
       SCOPED_TRACE(path + " " + body);
-      root_.Put(path + "?tagging", TaggingOf({{"a", "1"}})).Must();
-      EXPECT_THAT(root_.Put(path + "?tagging", body), IsError(400));
-      EXPECT_EQ(TagsOf(path), (Headers{{"a", "1"}}));
+      PutTags(path, TaggingOf({{"a", "1"}})).Must();
+      EXPECT_THAT(PutTags(path, body), HasStatus(400));
+      ExpectTags(path, {{"a", "1"}});
     }
   }
 }
