@@ -15,11 +15,6 @@ from cluster_case import BINARIES, poll_until
 from raw_client import RawClient
 from s3_case import S3Case
 
-PAST = "Sat, 01 Jan 2000 00:00:00 GMT"
-FUTURE = "Fri, 01 Jan 2100 00:00:00 GMT"
-OTHER_ETAG = '"' + "0" * 32 + '"'
-PUBLIC = {"x-amz-acl": "public-read"}
-
 _NUMBERS = itertools.count()
 
 
@@ -80,10 +75,10 @@ class RequestCase(S3Case):
         super().setUp()
         self.new_bucket()
 
-    def new_bucket(self, headers=None):
+    def new_bucket(self):
         """Creates the bucket that the following requests use."""
         self.bucket = f"bucket-{next(_NUMBERS)}"
-        self.ok("PUT", None, headers=headers)
+        self.ok("PUT", None)
 
     def client_with_new_key(self, *flags):
         key = json.loads(self.cluster.ballast("key", "create", "--json", *flags).stdout)
@@ -137,24 +132,20 @@ class RequestCase(S3Case):
                         for number, (etag, extra) in enumerate(zip(etags, extras or itertools.repeat("")), 1))
         return self.send("POST", key, upload, headers, f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>")
 
-    def form(self, key, data=b"new", fields=(), conditions=None, filename="file.txt", headers=None, url=None):
-        """Posts a signed form. Without `conditions`, the policy allows any value of each field.
+    def form(self, key, data=b"new", fields=None, filename="file.txt", url=None):
+        """Posts a signed form, whose policy allows any value of each field."""
+        fields = fields or {}
+        conditions = [["starts-with", f"${name}", ""] for name in fields]
+        signed = self.client.generate_presigned_post(self.bucket, "${filename}", Conditions=conditions)["fields"]
+        return self.post([*{**signed, "key": key}.items(), *fields.items()], data, filename, url)
 
-        `fields` is a dict or a list of pairs. Lone surrogates in them are sent as the bytes that they escape.
-        """
-        fields = list(fields.items() if isinstance(fields, dict) else fields)
-        if conditions is None:
-            conditions = [["starts-with", f"${name}", ""] for name, _ in fields]
-        signed = self.client.generate_presigned_post(self.bucket, "${filename}", Conditions=list(conditions))["fields"]
-        return self.post([*{**signed, "key": key}.items(), *fields], data, filename, headers, url)
-
-    def post(self, fields, data, filename="file.txt", headers=None, url=None):
+    def post(self, fields, data, filename="file.txt", url=None):
         """Posts exactly these fields and the file."""
         start = "--BOUNDARY\r\nContent-Disposition: form-data; name="
         head = "".join(f'{start}"{name}"\r\n\r\n{value}\r\n' for name, value in fields)
         head += f'{start}"file"; filename="{filename}"\r\n\r\n'
-        body = head.encode(errors="surrogateescape") + data + b"\r\n--BOUNDARY--\r\n"
-        headers = {"Content-Type": "multipart/form-data; boundary=BOUNDARY", **(headers or {})}
+        body = head.encode() + data + b"\r\n--BOUNDARY--\r\n"
+        headers = {"Content-Type": "multipart/form-data; boundary=BOUNDARY"}
         return RawClient(url or self.s3["endpoint_url"]).send("POST", self.path(None), None, headers, body)
 
     def writers(self):
@@ -173,7 +164,6 @@ class RequestCase(S3Case):
             return self.complete(key, upload, [self.part(key, upload, 1, b"new")])
 
         return {"put": lambda key, headers: self.send("PUT", key, None, headers, b"new"),
-                "query": lambda key, headers: self.send("PUT", key, headers, None, b"new", presigned=True),
                 "copy": copy, "multipart": multipart}
 
     # --- state and assertions ------------------------------------------------------------------
