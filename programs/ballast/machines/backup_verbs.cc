@@ -87,8 +87,11 @@ absl::string_view MissingAdvice(const RestoreReport& report, const RestoreOption
   if (!report.absent_servers.empty()) {
     return "these objects may be intact on an absent disk: mount it and restore with all disks";
   }
-  return "these objects are listed but unreadable: delete them, or restore with --drop-missing. If "
-         "a disk was added after the backup and is not among these, first restore again with it";
+  // A node records another machine some seconds after it has joined, when data may have moved to it.
+  return "if a disk or a machine was added after the backup, these objects may be intact there: "
+         "first restore again with that disk, or join that machine again. Otherwise they are "
+         "listed "
+         "but unreadable: delete them, or restore with --drop-missing";
 }
 
 std::string FirstKeysText(const std::set<std::string>& keys) {

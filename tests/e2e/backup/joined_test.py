@@ -29,6 +29,7 @@ class JoinedTest(MachinesCase):
         self.wait_for("only fragments are left", lambda: a.query("explain", f"{BUCKET}/large")["chunks"],
                       lambda chunks: all(chunk.get("fragments") for chunk in chunks))
         a.output("ballast", "free")
+        self.wait_for("a has recorded b", lambda: b.address in (a.disks[0] / "security/state").read_text())
         self.kill(a, b)
 
         self.assert_one_line(b.run("ballast", "restore", "--force", secured, *b.disks), "joined after.*on a,")
