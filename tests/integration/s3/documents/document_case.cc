@@ -4,10 +4,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
-#include "absl/time/clock.h"
 #include "catalog/protocol/uri_coding.h"
-#include "s3/auth/signature_v4.h"
 
 namespace ballast::harness::documents {
 
@@ -45,24 +42,6 @@ std::string Unescaped(const std::string& text) {
                                     {"\r", "\n"}});
 }
 
-Signer::Signer(const Actor& actor)
-    : actor_(actor), time_(absl::FormatTime("%Y%m%dT%H%M%SZ", absl::Now(), absl::UTCTimeZone())) {}
-
-std::string Signer::Scope() const { return time_.substr(0, 8) + "/us-east-1/s3/aws4_request"; }
-
-std::string Signer::Credential() const { return actor_.key_id + "/" + Scope(); }
-
-std::string Signer::SignText(const std::string& text) const {
-  std::string key = "AWS4" + actor_.secret;
-  for (const absl::string_view word : absl::StrSplit(Scope(), '/')) key = s3::HmacSha256(key, word);
-  return absl::BytesToHexString(s3::HmacSha256(key, text));
-}
-
-std::string Signer::SignRequest(const std::string& canonical_request) const {
-  return SignText(absl::StrCat(kAlgorithm, "\n", time_, "\n", Scope(), "\n",
-                               absl::BytesToHexString(s3::Sha256(canonical_request))));
-}
-
 std::string DocumentCase::PathOf(const std::string& key) const {
   return bucket_ + "/" + s3::UriEncode(key, s3::Slash::kKept);
 }
@@ -83,10 +62,10 @@ Reply DocumentCase::PostForm(const Form& form) const {
 }
 
 Pairs DocumentCase::SignedFields(const std::string& key, std::vector<Json> conditions) const {
-  const Signer signer(root_);
-  Pairs fields = {{"x-amz-algorithm", Signer::kAlgorithm},
+  const ReferenceSigner signer{root_};
+  Pairs fields = {{"x-amz-algorithm", kSigningAlgorithm},
                   {"x-amz-credential", signer.Credential()},
-                  {"x-amz-date", signer.time()}};
+                  {"x-amz-date", signer.time}};
   for (const auto& [name, value] : fields) conditions.push_back({{name, value}});
   const std::string policy = absl::Base64Escape(
       Json{{"expiration", "2100-01-01T00:00:00Z"}, {"conditions", conditions}}.dump());

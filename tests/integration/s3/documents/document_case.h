@@ -20,24 +20,6 @@ std::string LifecycleOf(const Strings& rules);
 // Resolves the references that the endpoint writes into XML text.
 std::string Unescaped(const std::string& text);
 
-// Signature Version 4 as of now, for the requests that an ExactClient does not send.
-class Signer {
- public:
-  explicit Signer(const Actor& actor);
-
-  static constexpr char kAlgorithm[] = "AWS4-HMAC-SHA256";
-  const std::string& time() const { return time_; }
-  std::string Credential() const;
-  std::string SignText(const std::string& text) const;
-  std::string SignRequest(const std::string& canonical_request) const;
-
- private:
-  std::string Scope() const;
-
-  const Actor actor_;
-  const std::string time_;
-};
-
 // A browser upload.
 struct Form {
   std::string key = "k";

@@ -166,18 +166,18 @@ TEST_F(ClientExpectationTest, BunPresignsUploadsWithAResponseHeader) {
 }
 
 TEST_F(ClientExpectationTest, TheValuesOfARepeatedParameterMayBeSignedInTheirOrder) {
-  const Signer signer(root_);
+  const ReferenceSigner signer{root_};
   const std::string query = "x=2&x=1";
   const std::string payload = absl::BytesToHexString(s3::Sha256(""));
   const std::string names = "host;x-amz-content-sha256;x-amz-date";
-  const std::string signature = signer.SignRequest(absl::StrCat(
+  const std::string signature = signer.SignCanonical(absl::StrCat(
       "GET\n", bucket_, "\n", query, "\nhost:", absl::StripPrefix(store_.url(), "http://"),
-      "\nx-amz-content-sha256:", payload, "\nx-amz-date:", signer.time(), "\n\n", names, "\n",
+      "\nx-amz-content-sha256:", payload, "\nx-amz-date:", signer.time, "\n\n", names, "\n",
       payload));
   const Headers headers = {
       {"x-amz-content-sha256", payload},
-      {"x-amz-date", signer.time()},
-      {"Authorization", absl::StrCat(Signer::kAlgorithm, " Credential=", signer.Credential(),
+      {"x-amz-date", signer.time},
+      {"Authorization", absl::StrCat(kSigningAlgorithm, " Credential=", signer.Credential(),
                                      ", SignedHeaders=", names, ", Signature=", signature)}};
   anonymous_.Get(bucket_ + "?" + query, headers).Must();
 }

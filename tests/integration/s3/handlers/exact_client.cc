@@ -20,8 +20,6 @@
 namespace ballast::harness {
 namespace {
 
-constexpr char kSigningAlgorithm[] = "AWS4-HMAC-SHA256";
-
 class ExactBody final : public s3::BufferedReader {
  public:
   explicit ExactBody(absl::string_view text) : rest_(text) {}
@@ -50,50 +48,11 @@ std::string HexOfSha256(const std::string& text) {
   return absl::BytesToHexString(ReferenceDigest("SHA256", text));
 }
 
-// Signature version 4, at the time of its construction.
-struct ReferenceSigner {
-  std::string Credential() const { return actor.key_id + "/" + scope; }
-
-  std::string SignText(const std::string& text) const {
-    std::string key = "AWS4" + actor.secret;
-    for (const absl::string_view word : absl::StrSplit(scope, '/')) {
-      key = ReferenceHmac(key, std::string(word));
-    }
-    return absl::BytesToHexString(ReferenceHmac(key, text));
-  }
-
-  // `headers` has names in lower case.
-  std::string SignRequest(const std::string& method, const std::string& target,
-                          const Headers& headers, const std::string& payload_hash) const {
-    const std::pair<std::string, std::string> parts = absl::StrSplit(target, '?');
-    std::vector<std::pair<std::string, std::string>> query;
-    for (const absl::string_view part : absl::StrSplit(parts.second, '&', absl::SkipEmpty())) {
-      const std::pair<std::string, std::string> parameter = absl::StrSplit(part, '=');
-      query.push_back(parameter);
-    }
-    std::sort(query.begin(), query.end());
-    std::string text = absl::StrCat(method, "\n", parts.first, "\n",
-                                    absl::StrJoin(query, "&", absl::PairFormatter("=")), "\n");
-    for (const auto& [name, value] : headers) {
-      absl::StrAppend(&text, name, ":",
-                      absl::StrJoin(absl::StrSplit(value, ' ', absl::SkipEmpty()), " "), "\n");
-    }
-    absl::StrAppend(&text, "\n", NamesOf(headers), "\n", payload_hash);
-    return SignText(
-        absl::StrCat(kSigningAlgorithm, "\n", time, "\n", scope, "\n", HexOfSha256(text)));
-  }
-
-  static std::string NamesOf(const Headers& headers) {
-    std::string names;
-    for (const auto& [name, value] : headers)
-      absl::StrAppend(&names, names.empty() ? "" : ";", name);
-    return names;
-  }
-
-  Actor actor;
-  std::string time = absl::FormatTime("%Y%m%dT%H%M%SZ", absl::Now(), absl::UTCTimeZone());
-  std::string scope = time.substr(0, 8) + "/us-east-1/s3/aws4_request";
-};
+std::string NamesOf(const Headers& headers) {
+  std::string names;
+  for (const auto& [name, value] : headers) absl::StrAppend(&names, names.empty() ? "" : ";", name);
+  return names;
+}
 
 std::string HostOf(const Actor& actor) { return actor.store->url().substr(sizeof("http://") - 1); }
 
@@ -128,6 +87,39 @@ std::string EachInElement(const std::string& name, const Strings& contents) {
 }
 
 }  // namespace
+
+std::string ReferenceSigner::SignText(const std::string& text) const {
+  std::string key = "AWS4" + actor.secret;
+  for (const absl::string_view word : absl::StrSplit(scope, '/')) {
+    key = ReferenceHmac(key, std::string(word));
+  }
+  return absl::BytesToHexString(ReferenceHmac(key, text));
+}
+
+std::string ReferenceSigner::SignCanonical(const std::string& request) const {
+  return SignText(
+      absl::StrCat(kSigningAlgorithm, "\n", time, "\n", scope, "\n", HexOfSha256(request)));
+}
+
+std::string ReferenceSigner::SignRequest(const std::string& method, const std::string& target,
+                                         const Headers& headers,
+                                         const std::string& payload_hash) const {
+  const std::pair<std::string, std::string> parts = absl::StrSplit(target, '?');
+  std::vector<std::pair<std::string, std::string>> query;
+  for (const absl::string_view part : absl::StrSplit(parts.second, '&', absl::SkipEmpty())) {
+    const std::pair<std::string, std::string> parameter = absl::StrSplit(part, '=');
+    query.push_back(parameter);
+  }
+  std::sort(query.begin(), query.end());
+  std::string text = absl::StrCat(method, "\n", parts.first, "\n",
+                                  absl::StrJoin(query, "&", absl::PairFormatter("=")), "\n");
+  for (const auto& [name, value] : headers) {
+    absl::StrAppend(&text, name, ":",
+                    absl::StrJoin(absl::StrSplit(value, ' ', absl::SkipEmpty()), " "), "\n");
+  }
+  absl::StrAppend(&text, "\n", NamesOf(headers), "\n", payload_hash);
+  return SignCanonical(text);
+}
 
 Fields Joined(Fields first, const Fields& second) {
   first.insert(second.begin(), second.end());
@@ -209,7 +201,7 @@ Reply ExactClient::Send(const std::string& method, const std::string& target, co
   all.emplace("Authorization",
               absl::StrCat(
                   kSigningAlgorithm, " Credential=", signer.Credential(),
-                  ", SignedHeaders=", ReferenceSigner::NamesOf(covered), ", Signature=",
+                  ", SignedHeaders=", NamesOf(covered), ", Signature=",
                   signer.SignRequest(method, target, covered, covered.at("x-amz-content-sha256"))));
   return RouteExactly(actor, method, target, all, body);
 }

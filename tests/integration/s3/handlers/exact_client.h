@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "absl/time/clock.h"
 #include "tests/integration/s3/handlers/handler_case.h"
 
 namespace ballast::harness {
@@ -15,6 +16,7 @@ using Fields = std::multimap<std::string, std::string>;
 inline constexpr char kPastDate[] = "Sat, 01 Jan 2000 00:00:00 GMT";
 inline constexpr char kFutureDate[] = "Fri, 01 Jan 2100 00:00:00 GMT";
 inline constexpr char kOtherEtag[] = "\"00000000000000000000000000000000\"";
+inline constexpr char kSigningAlgorithm[] = "AWS4-HMAC-SHA256";
 inline constexpr char kAllUsersUri[] = "http://acs.amazonaws.com/groups/global/AllUsers";
 
 Fields Joined(Fields first, const Fields& second);
@@ -40,6 +42,20 @@ MATCHER_P2(IsS3Error, status, code, "") { return arg.status == status && arg.cod
 // The signature is excepted, so that a test's own mistake does not pass.
 MATCHER(IsClientError, "") { return arg.status / 100 == 4 && arg.code != "SignatureDoesNotMatch"; }
 MATCHER(IsInvalidOrNotImplemented, "") { return arg.status == 400 || arg.status == 501; }
+
+// Signature version 4, at the time of its construction.
+struct ReferenceSigner {
+  std::string Credential() const { return actor.key_id + "/" + scope; }
+  std::string SignText(const std::string& text) const;
+  std::string SignCanonical(const std::string& request) const;
+  // `headers` has names in lower case.
+  std::string SignRequest(const std::string& method, const std::string& target,
+                          const Headers& headers, const std::string& payload_hash) const;
+
+  Actor actor;
+  std::string time = absl::FormatTime("%Y%m%dT%H%M%SZ", absl::Now(), absl::UTCTimeZone());
+  std::string scope = time.substr(0, 8) + "/us-east-1/s3/aws4_request";
+};
 
 // Sends what an Actor cannot: repeated headers, bodies without Content-MD5, presigned URLs and forms.
 // It signs with OpenSSL. Paths and targets are URL-encoded.
