@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # The stages of ./dev test and ./dev check, each timed. A failed build ends the run, and failed tests let the rest run.
 REPORTS="$BALLAST_TOP/build/reports"
+NEEDS_FULL=": needs ./dev test --full" # ends the line of a long case or stage that did not run
 BLOCKED_BY="" # the required stage that failed
 SELECTED_STAGES="" # those that --stage names, one on each line; none means all
 
@@ -56,7 +57,7 @@ full_stage() {
   if [ -n "$BALLAST_FULL" ]; then
     optional_stage "$@"
   else
-    skipped "stage '$1': needs ./dev test --full"
+    skipped "stage '$1'$NEEDS_FULL"
   fi
 }
 
@@ -89,17 +90,19 @@ finish_background() {
 }
 
 summary() {
-  local failed
+  local failed long="$REPORTS/long.txt"
   if [ -s "$BALLAST_TIMES" ]; then
     say "slowest tests (all are in ${BALLAST_TIMES#"$BALLAST_TOP/"})"
     sort -rn "$BALLAST_TIMES" | sed -n 1,10p >&2
   fi
   say "summary (${SECONDS} s in all)"
   cat "$REPORTS/stages.txt" >&2
+  sed -i -e "\|$NEEDS_FULL\$|{w $long" -e 'd}' "$BALLAST_SKIPPED"
+  [ ! -s "$long" ] || echo "    long  $(wc -l <"$long") cases and stages are left for other shares and --full" >&2
   sed 's/^/ skipped  /' "$BALLAST_SKIPPED" >&2
   failed=$(grep -c ': FAILED$' "$REPORTS/stages.txt") || true
   [ "$failed" = 0 ] || die "$failed of $(wc -l <"$REPORTS/stages.txt") stages failed"
-  if [ -s "$BALLAST_SKIPPED" ]; then
+  if [ -s "$BALLAST_SKIPPED" ] || [ -s "$long" ]; then
     printf 'all tests that ran passed; %d skipped\n' "$(wc -l <"$BALLAST_SKIPPED")" >&2
   else
     printf 'all tests passed\n' >&2

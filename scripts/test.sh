@@ -6,6 +6,7 @@
 . scripts/node_package.sh
 . scripts/release_tests.sh
 . scripts/run.sh
+. scripts/shares.sh
 . scripts/site.sh
 . scripts/stages.sh
 . scripts/systemd.sh
@@ -108,6 +109,7 @@ run_all_tests() {
   optional_stage "unit tests" run_unit_tests
   optional_stage "other tests" run_other_tests
   finish_background
+  [ -z "$BALLAST_SHARE" ] || stage "shares" check_shares
   full_stage "fuzz" run_fuzz 15
   full_stage "tests, asan-ubsan" run_sanitized_unit_tests
   full_stage "tests, asan-programs" run_sanitized_programs
@@ -155,22 +157,28 @@ select_stage() {
 }
 
 run_tests() {
-  local names=()
-  export BALLAST_FULL=""
+  local names=() share=""
+  export BALLAST_FULL="" BALLAST_SHARE=""
   for_developers
   while [ $# -gt 0 ]; do
     case "$1" in
       --full) BALLAST_FULL=1 ;;
+      --share) share="${2:-?}"; shift ;;
       --stage) select_stage "${2:-}"; shift ;;
       --stage=*) select_stage "${1#*=}" ;;
       --stages) optional_stages_of run_all_tests; return ;;
       --list) install_test_packages >&2; select_tests "" | cut -d ' ' -f 1 | sort; return ;;
-      -* | "") die "test takes names of tests, --full, --stage NAME, --stages or --list, not '$1'" ;;
+      -* | "") die "test takes names of tests, --full, --share N, --stage NAME, --stages or --list, not '$1'" ;;
       *) names+=("$1") ;;
     esac
     shift
   done
   [ -z "$SELECTED_STAGES" ] || [ "${#names[@]}" = 0 ] || die "test takes names of tests or --stage, not both"
+  if [ -z "$BALLAST_FULL${names[*]}" ]; then
+    select_share "$share"
+  elif [ -n "$share" ]; then
+    die "test takes --share only alone"
+  fi
   begin_stages
   if [ "${#names[@]}" = 0 ]; then run_all_tests; else run_matching_tests "${names[@]}"; fi
   summary

@@ -43,16 +43,14 @@ download_test_tools() {
     unpack prometheus "${monitoring[@]}"
     unpack_server slapd slapd ldap-utils
     unpack_server rabbitmq rabbitmq-server
-    [ -z "$BALLAST_FULL" ] || unpack_server samba samba-ad-dc samba-ad-provision
-    [ -z "$BALLAST_FULL" ] || unpack_server nftables nftables
-    [ -z "$BALLAST_FULL" ] || unpack docker-registry docker-registry
+    unpack_server nftables nftables
+    unpack docker-registry docker-registry
+    if runs_long ldap_active_directory; then unpack_server samba samba-ad-dc samba-ad-provision; fi
     if needs_container_engine && ! command -v dockerd >/dev/null; then unpack docker docker.io containerd runc tini; fi
   fi
-  if [ -n "$BALLAST_FULL" ]; then
-    install_from_conda minio minio minio-server minio-client
-    install_from_conda minio_python python minio
-    install_from_conda opentofu tofu opentofu
-    install_from_conda garage garage garage
-    install_from_conda seaweedfs weed seaweedfs
-  fi
+  if runs_long .; then install_from_conda minio minio minio-server minio-client; fi
+  if runs_long minio_admin_clients; then install_from_conda minio_python python minio; fi
+  if runs_long tools_mc_tofu; then install_from_conda opentofu tofu opentofu; fi
+  if runs_long Garage; then install_from_conda garage garage garage; fi
+  if runs_long SeaweedFs; then install_from_conda seaweedfs weed seaweedfs; fi
 }

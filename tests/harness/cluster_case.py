@@ -18,6 +18,7 @@ folders.
 import atexit
 import os
 import random
+import re
 import shutil
 import sys
 import tempfile
@@ -44,8 +45,13 @@ os.environ["BALLAST_IGNORE_CLOCK_SYNC"] = "1"  # no test may depend on this mach
 os.environ.update(master_key.OF_BALLASTD)
 SANITIZED = bool(os.environ.get("BALLAST_SANITIZE"))  # the programs then need many times their usual memory
 
-full_only = unittest.skipUnless(FULL, "needs ./dev test --full")
 without_sanitizers = unittest.skipIf(SANITIZED, "needs programs without sanitizers")
+
+
+def full_only(test):
+    """Marks a long case or class, which runs with --full and in its share (tests/schedule/shares.txt)."""
+    chosen = FULL and re.search(os.environ.get("BALLAST_LONG", ""), test.__qualname__)
+    return unittest.skipUnless(chosen, "needs ./dev test --full")(test)
 
 
 def scaled(usual, full):

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Programs from conda-forge that `./dev test --full` installs under build/deps."""
+"""Programs from conda-forge that `./dev test` installs under build/deps."""
 
 import shutil
 import unittest
 
-from cluster_case import FULL, TOP
+from cluster_case import TOP, full_only
 
 # Keeps them from calling their makers or a metadata service.
 OFFLINE = {"MINIO_UPDATE": "off", "MC_UPDATE": "off", "CHECKPOINT_DISABLE": "1", "AWS_EC2_METADATA_DISABLED": "true"}
@@ -17,6 +17,6 @@ def find(program):
 
 
 def needs(program):
-    if not FULL:
-        return unittest.skip("needs ./dev test --full")
-    return unittest.skipUnless(find(program), f"needs micromamba, for ./dev test --full to install {program}")
+    """Marks a long case or class that runs this program."""
+    if_installed = unittest.skipUnless(find(program), f"needs micromamba, for ./dev test to install {program}")
+    return lambda test: full_only(if_installed(test))

@@ -8,7 +8,7 @@ import unittest
 
 from local_cluster import TOP
 
-UNPACKED = TOP / "build/deps/nftables"  # by ./dev test --full
+UNPACKED = TOP / "build/deps/nftables"  # by ./dev test
 NFT = shutil.which("nft", path=f"{os.environ['PATH']}:{UNPACKED}/usr/sbin")
 
 needs_firewall = unittest.skipUnless(NFT, "nft is not installed")

@@ -39,6 +39,14 @@ set_tests_properties(
 # Ten machines with the default election timeout: starved of processor time, they also starve the clusters beside them.
 set_tests_properties(cluster_master_groups_e2e PROPERTIES COST 400 PROCESSORS 3)
 
+# The entries of a line of shares.txt run as with --full, and start first.
+string(REPLACE " " ";" share "$ENV{BALLAST_SHARE}")
+foreach(entry IN LISTS share)
+  string(REGEX MATCH "^([^:]*):?(.*)$" entry "${entry}")
+  set_tests_properties(${CMAKE_MATCH_1} ${CMAKE_MATCH_1}_e2e PROPERTIES COST 1000
+    ENVIRONMENT_MODIFICATION "BALLAST_FULL=set:1;BALLAST_LONG=set:${CMAKE_MATCH_2}")
+endforeach()
+
 if(NOT "$ENV{BALLAST_FULL}" STREQUAL "")
   # Each needs all processors for half an hour or more. Beside others, it or they exceed their time limits.
   set_tests_properties(cluster_scale_e2e install_clean_root_e2e PROPERTIES COST 3600 RUN_SERIAL ON)

@@ -20,6 +20,8 @@ class StagesTest(unittest.TestCase):
             shutil.copy(TOP / "dev", directory)
             shutil.copytree(TOP / "scripts", Path(directory, "scripts"))
             Path(directory, "build/release").mkdir(parents=True)
+            Path(directory, "tests/schedule").mkdir(parents=True)
+            Path(directory, "tests/schedule/shares.txt").write_text("# a b\none two:[a-m]\nthree\n- never\n")
             with Path(directory, "scripts/test.sh").open("a") as sourced_last:
                 sourced_last.writelines(f"{name}() {{ {functions.get(name, 'true')}; }}\n" for name in REPLACED)
             done = subprocess.run([Path(directory, "dev"), "test", *arguments], capture_output=True, text=True)
@@ -29,8 +31,26 @@ class StagesTest(unittest.TestCase):
     def test_skipped_stages_and_cases_are_named(self):
         summary = self.summary(0, tests='echo "$1: no client" >>"$BALLAST_SKIPPED"')
         self.assertIn("skipped  release: no client", summary)
-        self.assertIn("skipped  stage 'containers': needs ./dev test --full", summary)
+        self.assertIn("2 skipped", summary)
+
+    def test_long_cases_are_counted_and_need_a_share(self):
+        def leaving_out(entries):
+            return f'printf "%s: A.test_b: needs ./dev test --full\\n" {entries} >>"$BALLAST_SKIPPED"'
+
+        summary = self.summary(0, tests=leaving_out("one_e2e two_e2e three never_e2e"))
+        self.assertRegex(summary, r"long  \d+ cases and stages are left for other shares")
+        self.assertNotIn("skipped  ", summary)
         self.assertNotIn("all tests passed", summary)
+        self.assertIn("shares.txt: a four\n", self.summary(1, tests=leaving_out("one_e2e four_e2e a_e2e")))
+
+    def test_a_run_takes_one_share_unless_it_takes_all(self):
+        tests = 'echo "long: $BALLAST_SHARE." >&2'
+        self.assertRegex(self.summary(0, tests=tests), r"long: (one two:\[a-m\]|three)\.")
+        self.assertIn("long: three.", self.summary(0, "--share", "2", tests=tests))
+        self.assertIn("long: .", self.summary(0, "--stage", "other tests", tests=tests))
+        for number in ("0", "3", "x", ""):
+            self.assertIn("from 1 to 2", self.summary(1, "--share", number))
+        self.assertIn("only alone", self.summary(1, "--share", "1", "--full"))
 
     def test_unit_tests_come_first_and_the_slowest_tests_are_named(self):
         summary = self.summary(0, tests='echo "${#2} s $2" >>"$BALLAST_TIMES"')

@@ -142,7 +142,7 @@ class ClientsTest(AdminCase):
         self.assertIn("reader", self.ballast.store.call("mc", "admin", "accesskey", "info", "m", "app-reader"))
         self.assertIn("app-off", self.ballast.store.call("mc", "admin", "accesskey", "info", "m", "app-off"))
 
-    @unittest.skipUnless(PYTHON.exists(), "needs the Python package minio, which ./dev test --full installs")
+    @unittest.skipUnless(PYTHON.exists(), "needs the Python package minio, which ./dev test installs")
     def test_the_python_package_has_the_same_results(self):
         for side in (self.minio, self.ballast):
             side.store.root.send("PUT", "/app")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Programs that speak S3, each doing its day's work while the leading master and a chunk server are killed.
-Those that are not there are passed over; ./dev test --full gets them all."""
+Those that are not there are passed over; ./dev test gets them all."""
 
 import hashlib
 import json

@@ -172,7 +172,7 @@ TEST(ContainerLanesTest, OverwritesOfBundlesOnAFullDiskCopyABoundedAmount) {
 }
 
 TEST(ContainerLanesTest, OverwritesOfMixedSizesCopyLess) {
-  if (::ballast::testing::Scaled(0, 1) == 0) GTEST_SKIP() << "needs BALLAST_FULL";
+  if (::ballast::testing::Scaled(0, 1) == 0) GTEST_SKIP() << "needs ./dev test --full";
   EXPECT_LT(
       BytesCopiedPerClientByte(
           MiB(512), {KiB(16), KiB(16), KiB(100), KiB(100), KiB(100), KiB(500), KiB(900)}, 400),
