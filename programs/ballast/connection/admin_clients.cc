@@ -74,6 +74,14 @@ absl::Status LostCall(const admin::Method& method, const absl::Status& status) {
                           : status;
 }
 
+// A server keeps the audit log, and only it has the store's key file.
+bool PrefersServer(const admin::Message& request) {
+  if (request.GetDescriptor() == api::GetEncryptionRequest::descriptor()) {
+    return !static_cast<const api::GetEncryptionRequest&>(request).has_key_file();
+  }
+  return admin::Method::Of(request).audited();
+}
+
 class ClusterAdmin final : public AdminClient {
  public:
   ClusterAdmin(Command& command, absl::Duration patience)
@@ -83,7 +91,7 @@ class ClusterAdmin final : public AdminClient {
 
   absl::Status Invoke(const admin::Message& request, admin::Emit emit) override {
     const admin::Method method = admin::Method::Of(request);
-    if (!method.audited()) return RunHere(request, emit);
+    if (!PrefersServer(request)) return RunHere(request, emit);
     const SteadyTime deadline = RealClock().SteadyNow() + command_.options.timeout;
     while (true) {
       const std::shared_ptr<grpc::Channel> server = FindServer(request);
@@ -155,7 +163,7 @@ class ClusterAdmin final : public AdminClient {
       }
     } while (offered && RealClock().SteadyNow() < deadline &&
              !command_.cancel.WaitFor(kProbePause));
-    if (offered) {
+    if (offered && admin::Method::Of(request).audited()) {
       Note(
           "warning: no server can take this change now, so it is made from here, and no audit log "
           "has it");
@@ -171,7 +179,7 @@ class ClusterAdmin final : public AdminClient {
     grpc::ClientContext context;
     // Like the subcommand, a method may work for longer than it retries; the channel notices a dead server.
     PrepareContext(context, cluster_id_,
-                   method.audited() ? absl::InfiniteDuration() : kProbeTimeout);
+                   PrefersServer(request) ? absl::InfiniteDuration() : kProbeTimeout);
     context.AddMetadata(admin::kTimeoutHeader, absl::StrCat(absl::ToInt64Milliseconds(timeout)));
     context.AddMetadata(admin::kControllerTimeoutHeader,
                         absl::StrCat(absl::ToInt64Milliseconds(patience_)));

@@ -20,8 +20,8 @@
 
 namespace ballast::client {
 
-// For a command with a client. A change is made by a ballastd, which has the audit log. What only
-// reads, and everything in a cluster where no server offers the service, runs in this process. `patience` is
+// For a command with a client. A ballastd makes changes, for its audit log, and verifies its key file. Other
+// reads, and everything in a cluster where no server offers the service, run in this process. `patience` is
 // how long the controllers may be without a leader.
 std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command, absl::Duration patience);
 
