@@ -317,12 +317,12 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
   return text + DrainsText({state.drains().begin(), state.drains().end()});
 }
 
-// The summary line shows the severity of all other findings that fail --check.
+// A finding that fails --check shows its severity here, unless the summary line already does.
 const char* WarningLabel(const api::GetStatusResponse& status, const std::string& warning) {
+  const bool looks_sound = status.redundancy().known() && !status.redundancy().degraded();
   for (const v1::Finding& finding : status.findings()) {
-    if (finding.code() != v1::Finding::CODE_EVENT_BACKLOG || !warning.starts_with(finding.text())) {
-      continue;
-    }
+    if (!looks_sound && finding.code() != v1::Finding::CODE_EVENT_BACKLOG) continue;
+    if (!warning.starts_with(finding.text())) continue;
     if (finding.severity() == v1::Finding::SEVERITY_CRITICAL) return "critical  ";
     if (finding.severity() == v1::Finding::SEVERITY_DEGRADED) return "degraded  ";
   }

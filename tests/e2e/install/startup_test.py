@@ -101,7 +101,7 @@ class StartupTest(StoreCase):
         self.call("ballast", "restore", "--force", "saved", "d")
         self.assertIn(f" security/sealing-{needed}.key", self.start(BALLASTD, "d"))
         self.assertRegex(self.call("ballast", "status", "-v"),
-                         rf"warning +a sealing key is missing: .*1 access key .* security/sealing-{needed}\.key")
+                         rf"degraded +a sealing key is missing: .*1 access key .* security/sealing-{needed}\.key")
         self.assertIn("CODE_SEALING_KEY_MISSING", self.call("ballast", "--json", "status", "--check", status=1))
         self.stop()
         self.call("install", "-t", "d/security", f"kept/sealing-{needed}.key")
