@@ -243,7 +243,7 @@ class Parser {
     for (const absl::string_view word : absl::StrSplit(entry.section, ' ', absl::SkipEmpty())) {
       section = section->Find(std::string(word));
       if (section == nullptr) {
-        return absl::StrCat("unknown subcommand '", entry.section, "'");
+        return absl::StrCat("its section [", entry.section, "] names no subcommand");
       }
     }
     Flag* const flag = section->FindSetting(entry.name);
