@@ -40,7 +40,7 @@ struct Migration {
 };
 
 inline constexpr Migration kMigrations[] = {
-    {MigrationId::kObjectsIntoDatabase, MigrationRunner::kLocalFiles, "levels 0 to 3",
+    {MigrationId::kObjectsIntoDatabase, MigrationRunner::kLocalFiles, "levels 0 to 3, or a backup",
      "objects in snapshot images move into the database"},
     {MigrationId::kChunksIntoContainers, MigrationRunner::kLocalFiles, "chunk server format 1",
      "small chunk files move into containers"},
