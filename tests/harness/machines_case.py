@@ -46,6 +46,7 @@ class MachinesCase(unittest.TestCase):
 
     STEPS = True
     TIMEOUT_SECONDS = 600
+    SCRATCH = os.environ.get("BALLAST_SCRATCH")
     DISK_SIZE = scaled("256M", "4G")
     without_namespaces = "the file is not run as a program"
 
@@ -53,7 +54,7 @@ class MachinesCase(unittest.TestCase):
     def setUpClass(cls):
         if not os.environ.get(INSIDE):
             raise unittest.SkipTest(f"no network namespaces: {cls.without_namespaces}")
-        cls.scratch = Path(tempfile.mkdtemp(prefix="ballast-e2e-", dir=os.environ.get("BALLAST_SCRATCH")))
+        cls.scratch = Path(tempfile.mkdtemp(prefix="ballast-e2e-", dir=cls.SCRATCH))
         cls.machines = {}
         cls.load = Load()
         cls.failed = False

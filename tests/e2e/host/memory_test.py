@@ -57,6 +57,7 @@ class LookupTest(unittest.TestCase):
 class ControlGroupTest(MachinesCase):
     STEPS = False
     TIMEOUT_SECONDS = 1200
+    SCRATCH = "/var/tmp"  # files in memory would count against the limit
 
     def setUp(self):
         self.groups = {}
