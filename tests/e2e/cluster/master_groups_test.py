@@ -9,7 +9,7 @@ import re
 import shutil
 
 import machines_case
-from cluster_case import BINARIES, FULL, full_only
+from cluster_case import BINARIES, full_only
 from machines import Machine, has_settled_groups
 from machines_case import MachinesCase
 from s3_load import BUCKET, s3_client
@@ -27,6 +27,7 @@ def groups_on(machine):
     return groups
 
 
+@full_only
 class MasterGroupsTest(MachinesCase):
     TIMEOUT_SECONDS = 1800
 
@@ -96,11 +97,10 @@ class MasterGroupsTest(MachinesCase):
         self.assert_one_line(first.run("ballast", "settings", "--master-groups", "65"),
                              "--master-groups must be auto or 1 to 64", status=2)
         self.assertEqual(first.query("settings", "--master-groups", "2")["master_groups"], 2)
-        if FULL:
-            remote = Machine("remote", self.scratch, BINARIES)
-            self.addClassCleanup(remote.kill)
-            type(self).features = SpanningFeatures(self, first, remote)
-            self.features.write(first)
+        remote = Machine("remote", self.scratch, BINARIES)
+        self.addClassCleanup(remote.kill)
+        type(self).features = SpanningFeatures(self, first, remote)
+        self.features.write(first)
         self.add(*(f"m{number}" for number in range(1, 9)))
         self.wait_for_groups(1)
         self.wait_for("the number is explained", lambda: first.run("ballast", "machine", "list").stdout,
@@ -132,12 +132,10 @@ class MasterGroupsTest(MachinesCase):
                                      if node["controller"] == "leader"] == [False])
         self.assert_versions(two[0])
         self.load.verify(two[0])
-        if FULL:
-            self.check_features(two[0])
-            self.wait_for("it survives the loss of two machines", lambda: two[0].query("status")["redundancy"],
-                          lambda redundancy: redundancy["machine_losses"] == 2)
+        self.check_features(two[0])
+        self.wait_for("it survives the loss of two machines", lambda: two[0].query("status")["redundancy"],
+                      lambda redundancy: redundancy["machine_losses"] == 2)
 
-    @full_only
     def test_3_a_member_of_the_second_group_repairs_its_snapshot_and_its_log(self):
         victim = next(machine for machine in self.wait_for_groups(2)[1] if len(machine.disks) == 1)
         self.kill(victim)
@@ -151,7 +149,6 @@ class MasterGroupsTest(MachinesCase):
         self.assertIn(victim, self.wait_for_groups(2)[1])
         self.wait_for_redundancy(victim)
 
-    @full_only
     def test_4_a_majority_of_the_second_group_changes_its_addresses(self):
         nodes = self.machines["m0"].nodes()
         moving = sorted(self.wait_for_groups(2)[1], key=lambda machine: nodes[machine.name]["controller"] != "none")[:3]
@@ -165,7 +162,6 @@ class MasterGroupsTest(MachinesCase):
         self.wait_for_redundancy(moving[0])
         self.load.verify(moving[0])
 
-    @full_only
     def test_5_the_controllers_and_both_groups_are_recovered(self):
         one, two = self.wait_for_groups(2)
         self.wait_for_redundancy(one[0])
@@ -197,9 +193,8 @@ class MasterGroupsTest(MachinesCase):
 
     def test_6_the_removal_of_a_machine_merges_the_groups(self):
         one, two = self.wait_for_groups(2)
-        if FULL:
-            self.features.write(two[0])
-            two[0].output("ballast", "backup", self.scratch / "backup")
+        self.features.write(two[0])
+        two[0].output("ballast", "backup", self.scratch / "backup")
         name = next(name for name, node in one[0].nodes().items() if node["address"] == one[1].address)
         one[0].output("ballast", "machine", "remove", name)
         self.assertEqual(one[1].wait_exit(), 2)
@@ -209,10 +204,8 @@ class MasterGroupsTest(MachinesCase):
                           lambda groups: groups == {"1"})
         self.assert_versions(two[0])
         self.load.verify(two[0])
-        if FULL:
-            self.check_features(two[0])
+        self.check_features(two[0])
 
-    @full_only
     def test_7_the_backup_of_two_groups_is_restored_as_one(self):
         survivor = self.running()[-1]
         self.kill(*self.running())
