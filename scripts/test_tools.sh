@@ -52,5 +52,5 @@ download_test_tools() {
   if runs_long minio_admin_clients; then install_from_conda minio_python python minio; fi
   if runs_long tools_mc_tofu; then install_from_conda opentofu tofu opentofu; fi
   if runs_long Garage; then install_from_conda garage garage garage; fi
-  if runs_long SeaweedFs; then install_from_conda seaweedfs weed seaweedfs; fi
+  [ -z "$BALLAST_FULL" ] || install_from_conda seaweedfs weed seaweedfs
 }
