@@ -53,7 +53,9 @@ int HttpStatusOf(const absl::Status& status) {
 }
 
 absl::Status WithHttpStatus(absl::Status status, int http_status) {
-  status.SetPayload(kHttpStatusPayload, absl::Cord(absl::StrCat(http_status)));
+  // Clang cannot link the constructor for a temporary string to an Abseil that GCC has built.
+  const std::string text = absl::StrCat(http_status);
+  status.SetPayload(kHttpStatusPayload, absl::Cord(text));
   return status;
 }
 
