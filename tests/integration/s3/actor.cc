@@ -16,25 +16,10 @@
 #include "s3/router.h"
 #include "tests/integration/s3/reply_sink.h"
 #include "tests/integration/s3/store_harness.h"
+#include "tests/integration/s3/text_body.h"
 
 namespace ballast::harness {
 namespace {
-
-class TextBody final : public s3::BufferedReader {
- public:
-  explicit TextBody(absl::string_view text) : rest_(text) {}
-
-  absl::StatusOr<size_t> Read(absl::Span<char> into) override {
-    const size_t bytes = rest_.copy(into.data(), into.size());
-    Skip(bytes);
-    return bytes;
-  }
-  absl::StatusOr<absl::string_view> Peek() override { return rest_; }
-  void Skip(size_t bytes) override { rest_.remove_prefix(bytes); }
-
- private:
-  absl::string_view rest_;
-};
 
 std::string HexSha256(absl::string_view text) { return absl::BytesToHexString(s3::Sha256(text)); }
 

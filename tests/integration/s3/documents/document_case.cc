@@ -12,14 +12,6 @@ std::string Repeated(const std::string& text, size_t times) {
   return absl::StrJoin(Strings(times, text), "");
 }
 
-std::string XmlList(const std::string& root, const std::string& item, const Strings& contents) {
-  std::string items;
-  for (const std::string& content : contents) {
-    absl::StrAppend(&items, "<", item, ">", content, "</", item, ">");
-  }
-  return absl::StrCat("<", root, ">", items, "</", root, ">");
-}
-
 std::string TaggingOf(const Pairs& tags) {
   Strings contents;
   for (const auto& [key, value] : tags) {

@@ -13,8 +13,6 @@ namespace ballast::harness::documents {
 using Pairs = std::vector<std::pair<std::string, std::string>>;
 
 std::string Repeated(const std::string& text, size_t times);
-// <root><item>...</item><item>...</item></root>
-std::string XmlList(const std::string& root, const std::string& item, const Strings& contents);
 std::string TaggingOf(const Pairs& tags);
 std::string LifecycleOf(const Strings& rules);
 // Resolves the references that the endpoint writes into XML text.

@@ -16,25 +16,10 @@
 #include "absl/time/clock.h"
 #include "s3/router.h"
 #include "tests/integration/s3/reply_sink.h"
+#include "tests/integration/s3/text_body.h"
 
 namespace ballast::harness {
 namespace {
-
-class ExactBody final : public s3::BufferedReader {
- public:
-  explicit ExactBody(absl::string_view text) : rest_(text) {}
-
-  absl::StatusOr<size_t> Read(absl::Span<char> into) override {
-    const size_t bytes = rest_.copy(into.data(), into.size());
-    Skip(bytes);
-    return bytes;
-  }
-  absl::StatusOr<absl::string_view> Peek() override { return rest_; }
-  void Skip(size_t bytes) override { rest_.remove_prefix(bytes); }
-
- private:
-  absl::string_view rest_;
-};
 
 std::string ReferenceHmac(const std::string& key, const std::string& text) {
   std::string digest(32, '\0');
@@ -65,7 +50,7 @@ Reply RouteExactly(const Actor& actor, const std::string& method, const std::str
   std::vector<s3::HeaderField> fields;
   fields.reserve(lower_case.size());
   for (const auto& [name, value] : lower_case) fields.push_back({name, value});
-  ExactBody reader(body);
+  TextBody reader(body);
   ReplySink sink(method == "HEAD");
   ExpireCaches();
   actor.store->router().Handle({.method = method,
@@ -77,13 +62,6 @@ Reply RouteExactly(const Actor& actor, const std::string& method, const std::str
                                sink.response());
   ExpireCaches();
   return sink.Finish(absl::StrCat(method, " ", target));
-}
-
-std::string EachInElement(const std::string& name, const Strings& contents) {
-  std::string xml;
-  for (const std::string& one : contents)
-    absl::StrAppend(&xml, "<", name, ">", one, "</", name, ">");
-  return xml;
 }
 
 }  // namespace
@@ -158,17 +136,23 @@ std::string ReferenceEtag(const std::string& data) {
   return "\"" + absl::BytesToHexString(ReferenceDigest("MD5", data)) + "\"";
 }
 
+std::string XmlList(const std::string& root, const std::string& item, const Strings& contents) {
+  std::string items;
+  for (const std::string& content : contents) {
+    absl::StrAppend(&items, "<", item, ">", content, "</", item, ">");
+  }
+  return absl::StrCat("<", root, ">", items, "</", root, ">");
+}
+
 std::string TaggingXml(const std::string& key, const std::string& value) {
   return absl::StrCat("<Tagging><TagSet><Tag><Key>", key, "</Key><Value>", value,
                       "</Value></Tag></TagSet></Tagging>");
 }
 
-std::string DeletionXml(const Strings& objects) {
-  return "<Delete>" + EachInElement("Object", objects) + "</Delete>";
-}
+std::string DeletionXml(const Strings& objects) { return XmlList("Delete", "Object", objects); }
 
 std::string CorsXml(const Strings& rules) {
-  return "<CORSConfiguration>" + EachInElement("CORSRule", rules) + "</CORSConfiguration>";
+  return XmlList("CORSConfiguration", "CORSRule", rules);
 }
 
 std::string LifecycleXml(const std::string& rule) {

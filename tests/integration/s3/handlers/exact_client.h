@@ -28,6 +28,8 @@ std::string WithQuery(std::string target, const Fields& parameters);
 std::string ReferenceDigest(const std::string& algorithm, const std::string& data);
 std::string ReferenceEtag(const std::string& data);
 
+// <root><item>...</item><item>...</item></root>
+std::string XmlList(const std::string& root, const std::string& item, const Strings& contents);
 std::string TaggingXml(const std::string& key, const std::string& value);
 // Each argument is the XML of an object or a rule.
 std::string DeletionXml(const Strings& objects);
