@@ -90,8 +90,7 @@ absl::string_view MissingAdvice(const RestoreReport& report, const RestoreOption
   // A node records another machine some seconds after it has joined, when data may have moved to it.
   return "if a disk or a machine was added after the backup, these objects may be intact there: "
          "first restore again with that disk, or join that machine again. Otherwise they are "
-         "listed "
-         "but unreadable: delete them, or restore with --drop-missing";
+         "listed but unreadable: delete them, or restore with --drop-missing";
 }
 
 std::string FirstKeysText(const std::set<std::string>& keys) {
