@@ -4,7 +4,7 @@
 SHARES=tests/schedule/shares.txt
 
 # select_share [NUMBER]: sets BALLAST_SHARE to that line of the table. Without a number, the committed tree decides, so
-# that each commit takes another share, and a second run of it takes the same.
+# that the share varies between commits, and a second run of a commit takes the same.
 select_share() {
   local shares number="$1"
   mapfile -t shares < <(grep '^[a-z]' "$SHARES")
