@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Toolchain file: this machine's clang and lld, with the Debian libraries of another architecture that
-# scripts/release.sh unpacks (decision 0032). BALLAST_PROCESSOR is aarch64 or x86_64.
+# scripts/release.sh unpacks. BALLAST_PROCESSOR is aarch64 or x86_64.
 list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES BALLAST_PROCESSOR)
 if(NOT EXISTS "${CMAKE_SYSROOT}/usr/include")
   message(FATAL_ERROR "There are no libraries in ${CMAKE_SYSROOT}; ./dev release unpacks them.")

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Every external library, and why it is needed. scripts/packages/ names their packages for Debian and conda-forge;
-# docs/internals/decisions/ has the reasons in full.
+# Every external library, and why it is needed. scripts/packages/ names their packages for Debian and conda-forge.
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -51,7 +50,8 @@ else()
   target_link_libraries(ballast_highwayhash INTERFACE ${HIGHWAYHASH_LIBRARY})
 endif()
 
-# The allocator of master and ballastd. AddressSanitizer brings its own.
+# The allocator of master and ballastd. A master mixes many small allocations with some large ones, for which
+# glibc's allocator is slow. AddressSanitizer brings its own.
 add_library(ballast_allocator INTERFACE)
 if(NOT BALLAST_SANITIZE)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)

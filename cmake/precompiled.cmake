@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Precompiled headers that all targets share (decision 0016). They are layers, cmake/precompiled/LAYER.h, each
+# Precompiled headers that all targets share. They are layers, cmake/precompiled/LAYER.h, each
 # compiled on top of the one before. Not CMake's own: those are one for each target or set of flags, and name the
 # clone's folder, so that no other clone could have any object from the compiler cache.
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# The consensus core: cowsql C-Raft, at exactly this version (decision 0001). Defines `craft`, and for tests
-# `craft_assert`, the same with its assertions.
+# The consensus core: cowsql C-Raft, at exactly this version. Defines `craft`, and for tests `craft_assert`, the
+# same with its assertions. Other versions differ in memory ownership and in the defects that craft_shim.h lists,
+# so an upgrade needs a review of the shim and a run of the simulations.
 set(raft_version 0.22.1)
 set(raft_sha256 7e45b6f24f3671c9bfd5b146814493f87cb2e560712bd469c1f5969a4b94291a)
 set(raft_sha1 b0dbe987c4db8372cab97b3c424435789e72e28e)  # its name in Debian's permanent archive

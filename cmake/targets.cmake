@@ -125,7 +125,7 @@ function(ballast_binary name)
   endif()
 endfunction()
 
-# A preset names the rings that it is for (decision 0010).
+# A preset names the rings that it is for.
 set(BALLAST_RINGS unit sim integration CACHE STRING "Rings of tests to build and run by default")
 add_custom_target(unit_tests)
 
@@ -177,13 +177,13 @@ function(ballast_test name)
     target_compile_options(${name} PRIVATE -O0)
   endif()
   if(BALLAST_SANITIZE)
-    target_compile_options(${name} PRIVATE -fno-sanitize=undefined)  # libraries have it; see decision 0015
+    target_compile_options(${name} PRIVATE -fno-sanitize=undefined)  # libraries have it; saves compile time
   endif()
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   ballast_all_libraries(libraries ${arg_DEPS})
   if(arg_LABEL STREQUAL "unit" AND NOT "gRPC::grpc++" IN_LIST libraries AND NOT arg_PLAIN)
     set_property(GLOBAL APPEND PROPERTY BALLAST_EMULATED_TESTS ${name})
-    if(BALLAST_CHECKED_HEAP AND NOT arg_FAST_HEAP)  # needs no second compilation; see decision 0010
+    if(BALLAST_CHECKED_HEAP AND NOT arg_FAST_HEAP)  # needs no second compilation
       target_link_options(${name} PRIVATE -fsanitize=address)
     endif()
   endif()

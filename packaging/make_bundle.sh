@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs a finished build so that it needs nothing of the machine but its kernel (decision 0032).
+# Installs a finished build so that it needs nothing of the machine but its kernel.
 # usage: make_bundle.sh BUILD_DIRECTORY PREFIX
 #
 #   bin/NAME                     the launcher, launcher.c

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# ./dev package and ./dev release (decision 0032).
+# ./dev package and ./dev release.
 APT_CACHE=build/deps/apt
 
 # require_debian SUBCOMMAND

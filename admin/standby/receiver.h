@@ -60,8 +60,11 @@ absl::Status WriteEntries(Call& call, Lease& state, const Entries& entries);
 // Of those that version 1.1 applied page by page during its upgrade. Unless `dry_run`, `state` forgets them.
 void WarnOfPartialTransfers(Lease& state, bool dry_run, api::PromoteCopyResponse& response);
 
-// Applies each transfer of settings entirely or not at all (docs/internals/decisions/0062-atomic-transfers.md). After
-// any failure, every caller has its old rights, its new ones, or none. `state` is held. For one thread.
+// Applies each transfer of settings entirely or not at all. After any failure, every caller has
+// its old rights, its new ones, or none. `state` is held. For one thread.
+//
+// No order of the writes is safe by itself, because one record can gain an Allow and lose a Deny.
+// So what changes is first disabled, and gets its new value once the endpoints' caches expire.
 class Receiver {
  public:
   Receiver(Call& call, Lease& state) : call_(call), state_(state), staged_(call.client, state) {}

@@ -33,7 +33,7 @@ absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& 
 // is what `ballast ls B/` shows.
 //
 // Guarantees: Find may return a state that is a second old; all else reads the current one. Delete and the writes that
-// are guarded by Admit exclude each other on all endpoints (docs/internals/decisions/0020-write-epochs.md).
+// are guarded by Admit exclude each other on all endpoints (client/object/write_guard.h).
 // A view is no bucket here: unless a method says otherwise, List omits it and the others fail with InvalidBucketState.
 // Concurrency: thread-safe. Failure: NoSuchBucket, InvalidBucketName, OperationAborted, and the client's.
 class Buckets {

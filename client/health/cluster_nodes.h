@@ -142,8 +142,11 @@ inline bool HasLiveServer(const v1::Node& node, const v1::ListServersResponse& s
   });
 }
 
-// How many groups of masters a cluster of ballastd should have
-// (docs/internals/decisions/0041-master-groups.md). Pure.
+// How many groups of masters a cluster of ballastd should have. Pure.
+//
+// Group G is formed at 6G machines and merged below 5G, so that one machine that comes and goes
+// moves no shards. A better spread over zones is adopted only when the present groups fit with it.
+// Otherwise two machines in new zones would merge all groups into one.
 
 // A number of machines or seats for each zone.
 using ZoneCounts = std::map<std::string, size_t>;

@@ -81,8 +81,8 @@ inline constexpr absl::Duration kGateElectionTimeout = absl::Seconds(15);
 inline constexpr absl::Duration kGateAbsenceTimeout = absl::Minutes(10);
 
 // Keeps a node from reporting ready until it has completed its start, and whenever it is one of the two
-// guards that block evictions during a rebuild (docs/internals/decisions/0056-may-stop.md). Pure; not
-// thread-safe.
+// guards that block evictions during a rebuild. One unready pod blocks the eviction of the others,
+// and two block all. More would only remove endpoints from the Service. Pure; not thread-safe.
 class ReadinessGate {
  public:
   explicit ReadinessGate(uint32_t node_id) : node_id_(node_id) {}

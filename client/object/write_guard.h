@@ -11,7 +11,15 @@
 #include "common/types/error.h"
 
 // Orders a write against a change to other objects that permit it, such as the deletion of its
-// bucket. docs/internals/decisions/0020-write-epochs.md has the protocol.
+// bucket.
+//
+// A writer notes the highest write epoch that it has seen *before* it reads the bucket's record.
+// A shard with a higher epoch refuses the write, and the writer reads the record again. So after
+// RaiseWriteEpoch, no write can succeed on a record that was read before that call.
+//
+// DeleteBucket marks the record as closing, raises the epoch, checks that the bucket is empty, and
+// marks the record as deleted if it is unchanged. A writer that finds the first mark clears it, so
+// an endpoint that crashes blocks nobody. A change of lifecycle rules raises the epoch too.
 
 namespace ballast::client {
 

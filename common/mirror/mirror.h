@@ -34,8 +34,12 @@ struct Goal {
   std::map<std::string, Intent> intents;  // by path; kUse if absent
 };
 
-// Keeps the directories of a master and a shard controller identical on several disks
-// (docs/internals/decisions/0017-mirrored-metadata.md).
+// Keeps the directories of a master and a shard controller identical on several disks.
+//
+// It needs no majority, because one process owns all disks. It records on the remaining disks that
+// it has dropped one before it acknowledges another write. Copies are ordered by random epoch ids,
+// since two disks that are started separately would reach equal counters with different content.
+// A new kind of file in those directories needs a rule in copy_check.cc, or it cannot be repaired.
 //
 // Guarantees: any one member holds everything that was synced through file_system(). A copy is
 // overwritten only if the current ones provably contain all its acknowledged writes, and is

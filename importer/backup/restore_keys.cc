@@ -175,6 +175,8 @@ bool HasOtherCredentials(const BackupContents& contents, const security::StoredS
          principal->second != security::PublicKeyOf(node.credentials.key).value_or("");
 }
 
+// A Raft message names its receiver, so with new ids the restored cluster accepts none from the
+// machines of the former one.
 // Counts seconds, since a cluster gains less than one node a second on average.
 uint32_t IdAfterRestore(uint32_t highest_known, absl::Time now) {
   const int64_t seconds = absl::ToUnixSeconds(now) - kNodeIdEpochUnixSeconds;

@@ -188,8 +188,9 @@ class BucketDifference {
 };
 
 // Makes the buckets, versioning and versions of `destination` equal to those on MinIO's disks, and
-// DELETES all others (docs/internals/decisions/0059-prepared-conversion.md). It copies no identities,
-// locks or other settings. With ImportOptions::consume it only deletes, and only in `destination`.
+// DELETES all others. It copies no identities, locks or other settings, so that no revoked right
+// can return and every outdated copy can be deleted. With ImportOptions::consume it only deletes,
+// and only in `destination`.
 // Requires: nothing else has written to `destination`. It may be interrupted at any step.
 //
 // Failures of keys go to `report`. The result is the first error that left a bucket unfinished.

@@ -13,7 +13,7 @@
  * takes the time, steps the core once and describes in an update what its caller must do.
  * The caller keeps the history of the membership and tells the core the current members.
  *
- * Guarantees beyond the core's own, because of defects of 0.22.1 (docs/internals/decisions/0001):
+ * Guarantees beyond the core's own, because of defects of 0.22.1:
  *   F1 vote results that arrive when we are no candidate are dropped;
  *   F2 answers to messages of an older term acknowledge nothing;
  *   F3 a leader drops refusals of what the refuser already acknowledged;

@@ -13,7 +13,11 @@
 
 namespace ballast {
 
-// Membership changes (docs/internals/decisions/0021): making them as a leader, and following those in the log.
+// Membership changes: making them as a leader, and following those in the log.
+//
+// A membership is in effect once it is appended, and truncation rolls it back. A leader makes one
+// change at a time, and only after an entry of its own term is committed. A node follows any leader
+// and votes for any candidate, because its own membership may be out of date.
 
 namespace {
 
@@ -478,7 +482,7 @@ absl::Status RaftLog::RestoreImage(const std::string& name, absl::string_view im
   return absl::OkStatus();
 }
 
-// How a new directory enters a group whose membership can change (docs/internals/decisions/0021).
+// How a new directory enters a group whose membership can change.
 //
 // It may have the node id of a lost directory, whose votes and acknowledgements it has forgotten. So
 // it stays silent until a leader has committed an entry, appended after the request, while that node

@@ -53,7 +53,7 @@ std::string AddressInLog(const RaftLogOptions& options, const Membership& latest
 std::string FormattedAddress(const RaftLogOptions& options);
 
 // A *suspect* log may be an old copy, which lacks votes and entries that its node has acknowledged. It
-// keeps its content, and enters its group again like a new directory (docs/internals/decisions/0012).
+// keeps its content, and enters its group again like a new directory (voter_entry.h).
 // Unlike new directories, suspect logs need no leader for that, so a whole group can move. Pure.
 
 // In EntryAnswer::asked, makes the message the question of a suspect log.

@@ -86,8 +86,12 @@ class SeatPlanner {
   std::map<std::string, std::vector<uint32_t>> spares_;  // by zone; none is empty
 };
 
-// How groups of masters are formed and merged (docs/internals/decisions/0041-master-groups.md): what
-// the supervisor does next, and what a node does with its own master. Pure.
+// How groups of masters are formed and merged: what the supervisor does next, and what a node does
+// with its own master. Pure.
+//
+// A group cannot exist twice: it gets no second member while it is founding, nobody founds it
+// afterwards, and ids are never reused. If its founder is lost in between, it is abandoned. Each
+// step is one conditional request, so a new supervisor needs no handover.
 
 // A group that has not joined, and has no leader for this long, is given up.
 inline constexpr uint64_t kAbandonLeaderlessAfterMs = 30'000;

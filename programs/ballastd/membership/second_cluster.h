@@ -11,8 +11,8 @@
 #include "protos/membership_service.pb.h"
 
 // After a restore, the machines that keep their metadata could continue as a second cluster with the same id.
-// Whichever side starts later finds the other's leader and does not serve
-// (docs/internals/decisions/0019-backup-and-restore.md).
+// Whichever side starts later finds the other's leader and does not serve. If both start while
+// the other has no leader, they still do not mix: the restored node has a new id and credentials.
 
 namespace ballast::standalone {
 

@@ -19,7 +19,7 @@ namespace ballast::standalone {
 // (docs/operations/cluster.md). Does nothing on a node that is alone.
 //
 // A damaged snapshot or database is replaced by a verified download, and the log is kept. If a log is
-// damaged, both members start over as spares, which a leader has to admit (decision 0021). That waits
+// damaged, both members start over as spares, which a leader has to admit. That waits
 // until its groups have a majority without this node, and the old files stay until it has caught up.
 //
 // One per process. The first three methods are the steps of a start, and may wait without limit

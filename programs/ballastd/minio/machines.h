@@ -25,9 +25,9 @@ struct ConversionFlags;
 class MinioFileService;
 class RemoteDisks;
 
-// A node's part in the conversion of a MinIO on several machines
-// (docs/internals/decisions/0058-distributed-conversion.md): the first converts, and all offer it
-// their disks. With one machine, the methods concern only that. The const methods are thread-safe.
+// A node's part in the conversion of a MinIO on several machines: the first converts, and all offer
+// it their disks. With one machine, the methods concern only that. The const methods are
+// thread-safe.
 class MinioMachines {
  public:
   // The arguments outlive it. `source` has this machine's disks, except from Join to Finish on the

@@ -14,7 +14,7 @@
 
 namespace ballast::standalone {
 
-// --minio-data prepare (docs/internals/decisions/0059-prepared-conversion.md).
+// --minio-data prepare: copies the objects while MinIO still serves.
 
 // In the record of the conversion, until the store has MinIO's final versions.
 inline constexpr char kPreparedField[] = "prepared";

@@ -15,9 +15,10 @@ class Registry;
 
 namespace ballast::master {
 
-// The sets of disks of a large cluster, one of which should hold all replicas or fragments of a chunk
-// (docs/internals/decisions/0050-copysets.md). Each *layer* partitions all disks into sets, and divides
-// every failure domain evenly among them. Growth only adds disks to sets and splits sets in two.
+// The disk sets of a large cluster, one of which should hold all replicas or fragments of a chunk.
+// Each *layer* partitions all disks into sets, and divides every failure domain evenly among them.
+// Growth only adds disks to sets and splits sets in two. More layers would give a rebuild more
+// partners, but also raise the number of disk combinations whose loss destroys data.
 //
 // They depend on the registry alone, so all leaders agree. Changing the function in a release would
 // move most stored data. Immutable.

@@ -178,7 +178,7 @@ void MasterMachine::PlanPendingPrefetch(absl::string_view key, std::vector<Prefe
   }
 }
 
-// Keeping one copy of the bucket rules for all shards (docs/internals/decisions/0052-shared-rules.md).
+// Keeping one copy of the bucket rules for all shards.
 
 namespace {
 

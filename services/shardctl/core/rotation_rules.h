@@ -14,6 +14,17 @@
 
 // How a rotation of the authority and the sealing key changes the cluster record
 // (docs/internals/protocols/key_rotation.md). Pure, as cluster_rules.h.
+//
+// It assumes that others know the old authority's key and the old sealing key. A phase ends only
+// when every unrevoked server has reported it, so two servers are at most one phase apart.
+//
+// No secret is lost: the new sealing key is logged, encrypted for each controller, before anything
+// depends on it. All controllers have it before any makes it current, and earlier keys are kept.
+//
+// The new keys stay secret: no principal is added, a second new key for one server blocks the
+// rotation, and a controller stores the new sealing key only after it has stopped trusting the old
+// authority. One intruder cannot be detected: one who has a server's private key, while no report
+// of that server reaches a leader until SWITCHING ends.
 
 namespace ballast::shardctl {
 

@@ -80,8 +80,8 @@ void PlanQuarantineOfSpares(const MasterMachine& machine, std::vector<mlog::Comm
 class Leader;
 
 // The spare drafts of other leaders. A chunk under one is either left from a crash or, if this
-// metadata is an old copy, part of an acknowledged object. Nothing tells these cases apart
-// (docs/internals/decisions/0051-spare-drafts.md).
+// metadata is an old copy, part of an acknowledged object. Nothing tells these cases apart:
+// that would take a durable record outside the metadata, and so a third sync for every write.
 //
 // Guarantees: only Purge makes such a chunk garbage, and a drain moves it. Until then, the shard's
 // drafts that may have been open at the copy do not expire either, since they may have been committed.

@@ -13,9 +13,10 @@
 
 namespace ballast::master {
 
-// The coded chunks of one shard, each in one entry together with its fragments
-// (docs/internals/decisions/0049-stripe-records.md). A visitor gets a ChunkRecord on the stack, and its changes are
-// stored when it returns. Nothing is lost by packing but the order of a fragment's replicas.
+// The coded chunks of one shard, each in one entry together with its fragments. A visitor gets a
+// ChunkRecord on the stack, and its changes are stored when it returns. Nothing is lost by packing
+// but the order of a fragment's replicas. Degraded stripes are packed too, because in a small store
+// one lost disk affects them all.
 //
 // Concurrency: none.
 class StripeTable {

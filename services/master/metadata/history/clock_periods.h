@@ -13,6 +13,9 @@ namespace ballast::master {
 // How much time has passed while a shard's lock clock stood still
 // (docs/internals/protocols/downtime.md). Only the time between two trusted readings of the wall
 // clock counts, and only for what existed before it. Replicated; no concurrency.
+//
+// Downtime is added to each item's age, and not to the clock. The wall clock becomes trusted only
+// some time after a start, and a jump would then also end what has begun since that start.
 class ClockPeriods {
  public:
   // Both are part of what the log means.

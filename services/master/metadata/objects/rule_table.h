@@ -36,9 +36,9 @@ bool HasShardState(const v1::master_log::BucketRules* rules);
 
 class SharedRules;
 
-// The bucket rules of one shard, as its differences from the SharedRules of its group
-// (docs/internals/decisions/0052-shared-rules.md). Sharing only saves space: Find returns the same
-// whatever is shared, so members may share differently.
+// The bucket rules of one shard, as its differences from the SharedRules of its group. Sharing only
+// saves space: Find returns the same whatever is shared, so members may share differently. Rules
+// cannot belong to the group, because a shard that is frozen or has a higher write epoch differs.
 //
 // A returned pointer is valid until the bucket's rules change in any table of the group.
 class RuleTable {

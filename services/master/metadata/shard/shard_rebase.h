@@ -22,7 +22,7 @@ struct ShardHistory {
 std::string VersionLabel(absl::string_view key, uint64_t version_id);
 
 // Rewrites the image of a shard so that it can serve among chunk servers and clients that have seen
-// a later state (docs/internals/decisions/0019-backup-and-restore.md). Pure.
+// a later state. Pure.
 //
 //  * Handles, generations, draft and session ids continue above all that were issued since, and
 //    fences outrank all earlier ones.
