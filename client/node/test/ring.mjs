@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// VECTORS names docs/internals/protocols/hash_ring_vectors.tsv.
+// VECTORS names docs/reference/hash_ring_vectors.tsv.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -79,7 +79,7 @@ class NodeExampleTest(ClusterCase):
           }
           console.log(JSON.stringify(counts));
         """
-        done = subprocess.run(["node", "-e", script, TOP / "docs/internals/protocols/client_vectors.tsv"],
+        done = subprocess.run(["node", "-e", script, TOP / "docs/reference/client_vectors.tsv"],
                               cwd=EXAMPLE, env=dict(os.environ), capture_output=True, text=True,
                               check=False)
         self.assertEqual(done.returncode, 0, done.stderr)

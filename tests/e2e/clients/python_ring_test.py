@@ -19,7 +19,7 @@ class PythonRingTest(unittest.TestCase):
     def test_the_vectors_of_the_specification_hold(self):
         rings = {}
         routes = 0
-        lines = (TOP / "docs/internals/protocols/hash_ring_vectors.tsv").read_text(encoding="utf-8")
+        lines = (TOP / "docs/reference/hash_ring_vectors.tsv").read_text(encoding="utf-8")
         for line in lines.splitlines():
             kind, *fields = line.split("\t")
             if kind == "point":

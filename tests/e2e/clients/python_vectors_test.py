@@ -20,7 +20,7 @@ class PythonVectorsTest(unittest.TestCase):
             import xxhash
             from crc32c import crc32c
         counts = collections.Counter()
-        lines = (TOP / "docs/internals/protocols/client_vectors.tsv").read_text(encoding="utf-8").splitlines()
+        lines = (TOP / "docs/reference/client_vectors.tsv").read_text(encoding="utf-8").splitlines()
         for line in lines:
             kind, *fields = line.split("\t")
             counts[kind] += 1

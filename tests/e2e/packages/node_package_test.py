@@ -89,7 +89,7 @@ class InstalledTest(unittest.TestCase):
                "consumer.mts", cwd=consumer("tarball"))
 
     def test_the_ring_passes_the_vectors(self):
-        node("git", "ring.mjs", VECTORS=str(TOP / "docs/internals/protocols/hash_ring_vectors.tsv"))
+        node("git", "ring.mjs", VECTORS=str(TOP / "docs/reference/hash_ring_vectors.tsv"))
 
     def test_behind_a_proxy(self):
         node("tarball", "proxies.mjs")

@@ -1,6 +1,6 @@
 # Tests of this folder: the client's logic over fakes of masters, chunk servers and controller.
 ballast_test(client_test LABEL unit FAST_HEAP
-  SOURCES access_keys_test.cc chunk_buffer_test.cc cluster_memory_test.cc errors_document_test.cc fake_chunks.cc fake_client.cc fake_cluster.cc fake_master.cc fake_master_writes.cc
+  SOURCES access_keys_test.cc chunk_buffer_test.cc cluster_memory_test.cc error_contract_test.cc fake_chunks.cc fake_client.cc fake_cluster.cc fake_master.cc fake_master_writes.cc
           slow_servers_test.cc fake_shardctl_client.cc bundle_reader_test.cc compression_test.cc shardctl_source_test.cc
           gathering_master_api_test.cc member_status_test.cc metadata_client_test.cc metadata_moves_test.cc object_copier_test.cc object_reader_test.cc object_writer_test.cc
           request_identity_test.cc retry_policy_test.cc routing_cache_test.cc shard_arrival_test.cc shard_moves_test.cc

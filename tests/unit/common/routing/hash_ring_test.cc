@@ -57,7 +57,7 @@ std::vector<std::string> Names(const HashRing& ring, absl::string_view key, size
 }
 
 TEST(HashRingTest, TheTestVectorsOfTheSpecificationHold) {
-  std::ifstream file("docs/internals/protocols/hash_ring_vectors.tsv");
+  std::ifstream file("docs/reference/hash_ring_vectors.tsv");
   std::map<std::string, HashRing> rings;
   std::string line;
   int points = 0, routes = 0;

@@ -69,7 +69,7 @@ TEST(ShardOfKeyTest, IsFixedForEver) {
 
 // docs/reference/clients.md: what clients in other languages are tested with.
 TEST(ClientVectorsTest, HoldForThisOneToo) {
-  std::ifstream file("docs/internals/protocols/client_vectors.tsv");
+  std::ifstream file("docs/reference/client_vectors.tsv");
   std::map<std::string, int> counts;
   for (std::string line; std::getline(file, line);) {
     const std::vector<std::string> fields = absl::StrSplit(line, '\t');
