@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Scrapes metrics, and compares them with the tables of docs/operations/monitoring.md."""
+"""Scrapes metrics, and compares them with the tables of docs/reference/metrics.md."""
 
 import collections
 import http.client
@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from cluster_case import CALL_SECONDS, TOP, ClusterError, poll_until
 
-MANUAL = (TOP / "docs/operations/monitoring.md").read_text()
+TABLES = (TOP / "docs/reference/metrics.md").read_text()
 PROMTOOL = shutil.which("promtool", path=f"{TOP}/build/deps/prometheus/usr/bin:/usr/bin")
 needs_promtool = unittest.skipUnless(PROMTOOL, "needs promtool, which ./dev test unpacks")
 Metric = collections.namedtuple("Metric", "type labels")
@@ -28,7 +28,7 @@ def promtool(*arguments, stdin=""):
 
 def documented(*headings):
     """The metrics below these headings, or below all, by name."""
-    sections = dict(section.split("\n", 1) for section in MANUAL.split("\n### ")[1:])
+    sections = dict(section.split("\n", 1) for section in TABLES.split("\n## ")[1:])
     return {name: Metric(kind, frozenset(re.findall(r"\w+", labels)))
             for heading in headings or sections
             for name, kind, labels in re.findall(r"^\| `(\w+)` \| (\w+) \|([^|]*)\|", sections[heading], re.M)}

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Owners, grants and objects without a bucket at a copy (docs/reference/replication.md#standby)."""
+"""Owners, grants and objects without a bucket at a copy (docs/recover/replication.md#standby)."""
 
 import os
-import re
 import unittest
 import urllib.error
 import urllib.request
 
-from cluster_case import TOP, full_only, poll_until
+from cluster_case import full_only, poll_until
 from faulty_proxy import FaultyProxy
+from manual_blocks import marked
 from s3_errors import error_code
 from whole_store import SECRET, WholeStoreCase
 
@@ -38,7 +38,7 @@ class AttributesTest(WholeStoreCase):
         self.source, self.copy = self.new_ballast("source"), self.new_ballast("copy")
 
     def connect_as_recommended(self, url=None):
-        from_manual = re.search(r"```json\n(.*?)```", (TOP / "docs/reference/replication.md").read_text(), re.S)[1]
+        from_manual = marked("docs/recover/replication.md", "standby-policy")
         self.admin(self.copy, "CreateKey", id="replication", secret=SECRET, policy=from_manual)
         self.connect(self.source, self.copy, ("replication", SECRET), url)
 

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Identities and bucket settings at the copy of a whole store (docs/reference/replication.md#standby)."""
+"""Identities and bucket settings at the copy of a whole store (docs/recover/replication.md#standby)."""
 
 import json
 import re
 import unittest
 
-from cluster_case import TOP, poll_until, scaled
+from cluster_case import poll_until, scaled
 from faulty_proxy import FaultyProxy
+from manual_blocks import marked
 from raw_client import RawClient
 from s3_errors import error_code
 from s3_stores import Ballast
@@ -27,7 +28,7 @@ class StandbyTest(WholeStoreCase):
     def setUp(self):
         if self.source:
             return
-        from_manual = re.search(r"```json\n(.*?)```", (TOP / "docs/reference/replication.md").read_text(), re.S)[1]
+        from_manual = marked("docs/recover/replication.md", "standby-policy")
         cls = type(self)
         cls.source, cls.copy = self.new_store(Ballast, "source"), self.new_store(Ballast, "copy")
         self.admin(self.copy, "CreateKey", id="replication", secret="the-copys-secret", policy=from_manual)

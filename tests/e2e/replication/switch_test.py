@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`replicate switch`, `takeover` and `return` (docs/operations/emergency.md)."""
+"""`replicate switch`, `takeover` and `return` (docs/recover/failover.md)."""
 
 import concurrent.futures
 import contextlib
 import itertools
 import os
-import re
 import subprocess
 import threading
 import unittest
 
 from admin_case import HttpCaller
-from cluster_case import TOP, full_only, poll_until
+from cluster_case import full_only, poll_until
 from faulty_proxy import FaultyProxy
+from manual_blocks import marked
 from mock_clouds import Amazon
 from raw_client import RawClient
 from replication_case import future_day, now_ms
@@ -27,7 +27,7 @@ class SwitchTest(WholeStoreCase):
 
     def setUp(self):
         self.home, self.away = self.new_ballast("home"), self.new_ballast("away")
-        restricted = re.search(r"```json\n(.*?)```", (TOP / "docs/reference/replication.md").read_text(), re.S)[1]
+        restricted = marked("docs/recover/replication.md", "standby-policy")
         self.admin(self.away, "CreateKey", id=REPLICATION_KEY[0], secret=REPLICATION_KEY[1], policy=restricted)
         self.add_user(self.home, "app", "readwrite")
         self.apps = {store: store.client("app", SECRET) for store in (self.home, self.away)}

@@ -30,7 +30,7 @@ void RequireSuccess(const absl::Status& status) { Require(status.ok(), status.To
 
 std::string RecommendedReplicationPolicy() {
   std::string page;
-  std::getline(std::ifstream("docs/reference/replication.md"), page, '\0');
+  std::getline(std::ifstream("docs/recover/replication.md"), page, '\0');
   const size_t begin = page.find(R"({"Statement")");
   Require(begin != std::string::npos, "no policy in the manual; run this in the top directory");
   return page.substr(begin, page.find("```", begin) - begin);
