@@ -9,11 +9,12 @@ import unittest
 from botocore.exceptions import ClientError
 
 from admin_case import AdminCase
-from cluster_case import CALL_SECONDS, TOP
+from cluster_case import CALL_SECONDS
+from manual_blocks import marked
 from polling import poll_until
 from store_case import http_status
 
-EXAMPLE = re.search(r"(?s)`store.yaml`:\s*```yaml\n(.*?)```", (TOP / "docs/operations/provisioning.md").read_text())[1]
+EXAMPLE = marked("docs/operations/provisioning.md", "example")
 DATABASE_SECRET = "00012345678"
 RESTORE_SECRET = "the-restore-secret"
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`ballastd --provision` with the file that the Helm chart gives to its pods."""
 
-import re
 import sys
 import unittest
 
@@ -9,6 +8,7 @@ import yaml
 
 from admin_case import AdminCase
 from cluster_case import TOP
+from manual_blocks import marked
 from store_case import BALLASTD
 
 sys.path.insert(0, str(TOP / "tests/e2e/cluster"))
@@ -33,8 +33,7 @@ class HelmValuesTest(AdminCase):
         return {"BALLASTD_PROVISION": f"{self.scratch}{pod_environment(objects, 'ballast-0')['BALLASTD_PROVISION']}"}
 
     def test_the_documented_values_work_at_the_first_request(self):
-        manual = (TOP / "docs/operations/provisioning.md").read_text()
-        values = yaml.safe_load(re.search(r"(?s)```yaml\n(provision:.*?)```", manual)[1])
+        values = yaml.safe_load(marked("docs/operations/provisioning.md", "helm"))
         values["provision"]["buckets"].append({"name": "counted", "quota": 5_000_000_000, "tags": {"a": "<&>"}})
         secret = {"secretKeyRef": {"name": "app-credentials", "key": "token"}}
         values["provision"]["integrations"] = [

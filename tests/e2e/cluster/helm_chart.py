@@ -2,7 +2,6 @@
 """Runs helm on the chart in packaging/helm."""
 
 import os
-import re
 import shutil
 import subprocess
 import tempfile
@@ -11,6 +10,7 @@ import unittest
 import yaml
 
 from cluster_case import TOP
+from manual_blocks import marked
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY
 
 CHART = TOP / "packaging/helm/ballast"
@@ -36,10 +36,9 @@ def render(release="ballast", *flags, **values):
     return {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(done.stdout) if item}
 
 
-def documented_values(first_key="extraEnv"):
-    """The manual's example that begins with this key; by default that of TLS and a key file."""
-    return yaml.safe_load(re.search(rf"(?s)```yaml\n({first_key}:.*?)```",
-                                    (TOP / "docs/operations/kubernetes.md").read_text())[1])
+def documented_values(word="files"):
+    """The manual's example that is marked with this word; by default that of TLS and a key file."""
+    return yaml.safe_load(marked("docs/operations/kubernetes.md", word))
 
 
 def pod_environment(objects, pod_name):

@@ -239,7 +239,7 @@ class MinioVolumeTest(PodsCase):
         first, *others = self.pods
         run("tar", "--no-same-owner", "--strip-components=1", "-C", first.disks[0], "-xf",
             TOP / "tests/e2e/minio_switch/fixtures/disks.tar.xz", "closed")
-        self.upgrade(**documented_values("replicas"))
+        self.upgrade(**documented_values("existing-claim"))
         self.assertNotIn("volumeClaimTemplates", self.objects["StatefulSet", "ballast"]["spec"])
         self.publish(first)
         self.launch(first, BALLAST_TEST_CRASH_AT="conversion_copied")

@@ -4,17 +4,17 @@
 import re
 import unittest
 
-from cluster_case import TOP, poll_until
+from cluster_case import poll_until
 from kubernetes_case import CHART, KubernetesCase
+from manual_blocks import marked
 from single_node import HELM, has_condition
 
 
 class ManualTest(KubernetesCase):
 
-    def follow(self, beginning):
-        """Runs the first block of code that begins so."""
-        script = re.search(rf"```sh\n({re.escape(beginning)}[^`]*)`",
-                           (TOP / "docs/operations/kubernetes.md").read_text())[1]
+    def follow(self, word):
+        """Runs the block of code that is marked with this word."""
+        script = marked("docs/operations/kubernetes.md", word)
         for placeholder, value in {"registry.example/ballast:VERSION": self.image, "NAMESPACE": self.namespace,
                                    "packaging/helm/ballast": str(CHART)}.items():
             script = script.replace(placeholder, value)
@@ -24,7 +24,7 @@ class ManualTest(KubernetesCase):
             {script}""")
 
     def test_one_command_installs_on_one_node_and_after_growth_not_even_a_rollback_allows_a_second_store(self):
-        self.follow("helm install")
+        self.follow("install")
         self.assertIn("ballast-0", self.ballast("machine", "list"))
         helm = (HELM, "--namespace", self.namespace)
         self.cluster.run(*helm, "upgrade", "ballast", CHART, "--reuse-values", "--set", "replicas=3")
@@ -42,7 +42,7 @@ class ManualTest(KubernetesCase):
         poll_until(lambda: sorted(pod["status"]["phase"] for pod in self.pods()) == ["Pending", "Pending", "Running"],
                    30, "one pod waits for the others")
         self.helm({"antiAffinity": "preferred"}, wait=False)
-        self.follow("for phase")
+        self.follow("pending")
         self.wait_ready()
         self.assertIn("ballast-2", self.ballast("machine", "list"))
 
@@ -56,7 +56,7 @@ class ManualTest(KubernetesCase):
                 self.helm({"recover": "", "podAnnotations": {"new": "yes"}}, wait=False)
             self.helm({"updateStrategy": "OnDelete"}, wait=False)
             self.assertFalse(self.evict(2))
-            self.follow("echo")
+            self.follow("evict")
         poll_until(lambda: (pod := self.pod(0)) and "new" in pod["metadata"]["annotations"]
                    and has_condition(pod, "Ready"), 60, "the evicted pod is updated")
         self.assertEqual([self.pod(ordinal)["metadata"]["uid"] for ordinal in (1, 2)], others)
@@ -71,7 +71,7 @@ class ManualTest(KubernetesCase):
         with self.assertRaisesRegex(AssertionError, "would delete ballast-3"):
             self.helm({"replicas": 3}, wait=False)
         self.helm({"replicas": 4, "extraEnv": None})
-        self.follow("kubectl exec ballast-0 -- ballast machine remove")
+        self.follow("shrink")
         self.wait_ready()
         self.assertEqual(len(self.pods()), 3)
         load.verify_all()
@@ -82,7 +82,7 @@ class ManualTest(KubernetesCase):
         load = self.install({"replicas": 1, "storage": {"existingClaim": "minio", "subPath": "export"}})
         volume = self.find("persistentvolumeclaims/minio")["spec"]["volumeName"]
         self.kubectl("patch", "pv", volume, "--patch", '{"spec":{"capacity":{"storage":"1Gi"}}}')  # below storage.size
-        self.follow("volume=")
+        self.follow("move-claim")
         self.wait_ready()
         self.assertIn("ballast-2", self.ballast("machine", "list"))
         load.url = self.url()
