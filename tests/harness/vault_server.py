@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A real Vault on loopback, with the transit key and the policy of docs/s3/vault.md."""
+"""A real Vault on loopback, with the transit key and the policy of docs/s3/encryption.md."""
 
 import http.client
 import json
@@ -13,13 +13,14 @@ from pathlib import Path
 from cluster_case import CALL_SECONDS, TOP
 from conda_tools import OFFLINE
 from local_cluster import free_ports
+from manual_blocks import marked
 from polling import ClusterError, poll_until
 
 VAULT = TOP / "build/deps/vault/bin/vault"
 
 
 def documented_policy():
-    return re.search(r"<<EOF\n(.*?)EOF", (TOP / "docs/s3/vault.md").read_text(), re.S)[1]
+    return re.search(r"<<EOF\n(.*?)EOF", marked("docs/s3/encryption.md", "vault"), re.S)[1]
 
 
 class VaultServer:

@@ -7,7 +7,8 @@ import re
 import unittest
 
 from admin_case import AdminCase
-from cluster_case import TOP, full_only, poll_until
+from cluster_case import full_only, poll_until
+from manual_blocks import marked
 from raw_client import RawClient
 
 TAGS = [{"Key": "a", "Value": "<1> & ü"}, {"Key": "b", "Value": "2"}]
@@ -216,8 +217,7 @@ class BucketCommandTest(AdminCase):
         for words in ("expiry photos 30", "expiry photos ", "expiry photos 1d --prefix ", "public photos on",
                       "retention photos compliance", "tags photos team", "unset photos "):
             self.bucket(words, status=2)
-        blocks = re.findall(r"```sh\n(.*?)```", (TOP / "docs/s3/buckets.md").read_text(), re.S)
-        self.assertIn("bucket photos is removed", self.call("sh", "-ec", "".join(blocks)))
+        self.assertIn("bucket photos is removed", self.call("sh", "-ec", marked("docs/s3/buckets.md", "buckets")))
 
 
 class WithoutAdminApiTest(AdminCase):

@@ -15,6 +15,43 @@ from store_case import http_status
 
 ROUTES = sorted(set(re.findall(r'\{\s*"([A-Z]+)",\s*"([\w/-]+)",\s*"(admin:\w+)"',
                                (TOP / "admin/minio/admin_api.cc").read_text())))
+# Users' policies name these actions, so a route must keep its action. docs/s3/minio_admin.md lists them by command.
+ROUTES_BY_ACTION = {
+    "AddUserToGroup": "update-group-members",
+    "AttachUserOrGroupPolicy": "set-user-or-group-policy",
+    "ConfigUpdate": "config del-config-kv get-config-kv help-config-kv idp-config/ idp-config/ldap "
+                    "idp-config/openid set-config-kv",
+    "ConsoleLog": "log",
+    "CreatePolicy": "add-canned-policy",
+    "CreateServiceAccount": "add-service-account idp/ldap/add-service-account",
+    "CreateUser": "add-user",
+    "DataUsageInfo": "datausageinfo",
+    "DeletePolicy": "remove-canned-policy",
+    "DeleteUser": "remove-user",
+    "EnableGroup": "set-group-status",
+    "EnableUser": "set-user-status",
+    "ExportIAM": "export-iam",
+    "GetBucketQuota": "get-bucket-quota",
+    "GetBucketTarget": "list-remote-targets",
+    "GetGroup": "group",
+    "GetPolicy": "info-canned-policy",
+    "GetUser": "user-info",
+    "ImportIAM": "import-iam import-iam-v2",
+    "ListGroups": "groups",
+    "ListServiceAccounts": "idp/ldap/list-access-keys idp/ldap/list-access-keys-bulk info-access-key "
+                           "info-service-account list-access-keys-bulk list-service-accounts",
+    "ListUserPolicies": "idp/builtin/policy-entities idp/ldap/policy-entities list-canned-policies",
+    "ListUsers": "list-users",
+    "RemoveServiceAccount": "delete-service-account revoke-tokens/builtin revoke-tokens/ldap",
+    "ServerInfo": "info",
+    "ServerTrace": "trace",
+    "ServiceRestart": "service",
+    "SetBucketQuota": "set-bucket-quota",
+    "SetBucketTarget": "remove-remote-target set-remote-target",
+    "UpdatePolicyAssociation": "idp/builtin/policy/attach idp/builtin/policy/detach idp/ldap/policy/attach "
+                               "idp/ldap/policy/detach",
+    "UpdateServiceAccount": "update-service-account",
+}
 READ = policy(allow("GetObject", "files/*"))
 # Parameters and a body that every route understands. They name the user "victim" or the user's key.
 QUERY = {"accessKey": "victim-key", "user": "victim", "users": "victim", "listType": "all", "group": "absent",
@@ -73,10 +110,9 @@ class RoutesTest(AdminCase):
                         self.assertIn(self.status_of(only, method, route), (200, 204, 400, 404))
         self.assertEqual(self.root.call("GET", "info-service-account", accessKey="victim-key")["parentUser"], "victim")
 
-    def test_the_manual_has_each_route_with_its_action(self):
-        rows = [line for line in (TOP / "docs/s3/minio_admin.md").read_text().splitlines() if line.startswith("|")]
-        for _, route, action in ROUTES:
-            self.assertTrue(any(f"`{route}`" in row and f"`{action}`" in row for row in rows), route)
+    def test_each_route_keeps_its_action(self):
+        expected = {(route, f"admin:{name}") for name, routes in ROUTES_BY_ACTION.items() for route in routes.split()}
+        self.assertEqual({(route, action) for _, route, action in ROUTES}, expected)
 
     def test_a_read_only_key_of_the_store_changes_nothing_and_gets_no_secret(self):
         made = json.loads(self.store.call("ballast", "--json", "key", "create", "--read-only"))

@@ -22,7 +22,8 @@ from botocore.config import Config
 from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
-from cluster_case import BINARIES, TOP, poll_until
+from cluster_case import BINARIES, poll_until
+from member_table import IMPLEMENTED
 from s3_case import S3Case
 
 
@@ -301,7 +302,7 @@ class RequestsTest(S3Case):
 class DocumentTest(S3Case):
     SERVERS = 3
 
-    def test_the_operations_that_are_answered_are_those_of_the_document(self):
+    def test_only_the_implemented_operations_are_answered(self):
         """Every operation that boto3 knows, with the least that it needs, on a bucket of its own."""
         def least(shape):
             if shape.type_name == "structure":
@@ -326,8 +327,7 @@ class DocumentTest(S3Case):
                     self.assertEqual(self.client.get_object(Bucket=bucket, Key="k")["Body"].read(), b"v", name)
                     continue
             answered.add(name)
-        section = (TOP / "docs/s3/README.md").read_text().split("## Operations")[1].split("##")[0]
-        self.assertEqual(answered, set(re.findall(r"`(\w+)`", section)))
+        self.assertEqual(answered, IMPLEMENTED, "update member_table.py and the table in docs/s3/README.md")
 
 
 class SecondEndpointTest(S3Case):

@@ -8,11 +8,11 @@ import unittest
 import yaml
 from cluster_case import TOP
 from kubernetes_case import KubernetesCase
+from manual_blocks import marked
 from s3_load import BUCKET
 
 # Debian's boto3 is older than AWS_ENDPOINT_URL.
 PYTHON = TOP / "build/deps/boto3/bin/python"
-MANUAL = TOP / "docs/s3/service_accounts.md"
 PROGRAM = f"""
 import boto3
 s3 = boto3.client("s3")
@@ -27,12 +27,12 @@ except s3.exceptions.ClientError as error:
 @unittest.skipUnless(PYTHON.exists(), "needs micromamba, to install boto3")
 class ServiceAccountsTest(KubernetesCase):
 
-    def example(self, index):
-        text = re.findall(r"```yaml\n(.*?)```", MANUAL.read_text(), re.S)[index]
+    def example(self, name):
+        text = marked("docs/s3/sso.md", f"service-account-{name}")
         return yaml.safe_load(re.sub(r"\b(shop|storage)\b", self.namespace, text))
 
     def run_as(self, account, **variables):
-        spec = self.example(1)["spec"] | {"serviceAccountName": account}
+        spec = self.example("pod")["spec"] | {"serviceAccountName": account}
         (container,) = spec.pop("containers")
         del container["image"]
         for variable in container["env"]:
@@ -40,7 +40,7 @@ class ServiceAccountsTest(KubernetesCase):
         return self.run_python(PROGRAM, spec, container, python=str(PYTHON))
 
     def test_a_pod_has_the_rights_of_its_namespace_and_name(self):
-        values = self.example(0)
+        values = self.example("values")
         values["serviceAccountAccess"]["rules"] += [
             {"namespace": self.namespace, "name": "read*", "policies": ["readonly"]},
             {"namespace": "elsewhere", "name": "default", "policies": ["readwrite"]}]
