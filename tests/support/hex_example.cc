@@ -19,18 +19,23 @@ std::string HexDump(absl::string_view bytes) {
   return text;
 }
 
-std::string HexExample(const std::string& document, absl::string_view name) {
+std::string MarkedBlock(const std::string& document, absl::string_view language,
+                        absl::string_view name) {
   const auto text = ReadFile(PosixFileSystem(), document);
   if (!text.ok()) {
     return text.status().ToString();
   }
-  const std::string fence = absl::StrCat("```hex ", name, "\n");
+  const std::string fence = absl::StrCat("```", language, " ", name, "\n");
   const size_t begin = text->find(fence);
   if (begin == std::string::npos) {
     return absl::StrCat(document, " has no example ", name);
   }
   const size_t from = begin + fence.size();
   return text->substr(from, text->find("```", from) - from);
+}
+
+std::string HexExample(const std::string& document, absl::string_view name) {
+  return MarkedBlock(document, "hex", name);
 }
 
 }  // namespace ballast::testing

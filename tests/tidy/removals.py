@@ -5,7 +5,7 @@ import re
 
 from source_tree import CODE, code_only
 
-AUDIT = "docs/internals/removals.md"
+AUDIT = "tests/tidy/removals.md"
 PRODUCT = ("common/", "services/", "client/", "catalog/", "s3/", "replication/", "admin/", "importer/", "programs/",
            "gateway/")
 

@@ -5,16 +5,15 @@ import json
 import os
 import re
 import unittest
-from pathlib import Path
 
 from cluster_case import full_only, poll_until
 from conda_tools import needs
+from manual_blocks import marked
 from mock_clouds import Amazon
 from mock_store import Response, error
 from replication_case import ReplicationCase, now_ms
 from s3_stores import Minio
 
-FORMAT = Path(__file__).resolve().parents[3] / "docs/internals/formats/check_records.md"
 EXPIRATION = (b"<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><Prefix>expired</Prefix></Filter>"
               b"<Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>")
 
@@ -170,7 +169,7 @@ class CloudTest(CheckCase):
         self.assertIn("at least 10", self.check_every("1s", "--check-requests", 1, status=None))
         self.assertIn("up to 2000 requests and 256", self.source.run("destination", "set", self.bucket, "--no-ca-file"))
         uuid = self.source.query("replicate", "list", self.bucket)["targets"][0]["arn"].split(":")[4]
-        record = json.loads(re.findall(r"(?s)```json(.*?)```", FORMAT.read_text())[1])
+        record = json.loads(marked("replication/FORMATS.md", "check"))
         file = self.scratch / "record"
         file.write_text(json.dumps({**record, "running": False, "started_unix_ms": now_ms()}))
         self.source.run("put", file, f".ballast/s3/checks/targets/{uuid}")

@@ -3,13 +3,12 @@
 
 import re
 import unittest
-from pathlib import Path
 
 from cluster_case import full_only, poll_until
+from manual_blocks import marked
 from raw_client import RawClient
 from whole_store import SECRET, WholeStoreCase, policy
 
-FORMAT = Path(__file__).resolve().parents[3] / "docs/internals/formats/standby_records.md"
 FILES = ("old", "new", "gained", "lost", "old-barred", "new-barred")
 PAGES = ".ballast/s3/standby/pages/"
 
@@ -172,7 +171,7 @@ class InterruptedTransferTest(WholeStoreCase):
     def test_the_documented_records_are_rolled_forward(self):
         self.copy = self.new_ballast("copy")
         self.copy.create_bucket("files")
-        state, page = re.findall(r"(?s)```json(.*?)```", FORMAT.read_text())[-2:]
+        state, page = (marked("replication/FORMATS.md", word) for word in ("transfer-state", "transfer-page"))
         self.put_record(PAGES + "0123456789abcdef-0", page)
         self.put_record(".ballast/s3/standby/state", state)
         self.copy.run("replicate", "takeover", "--allow-incomplete")

@@ -172,7 +172,7 @@ TEST_F(BulkTransportTest, AResponseHasTheDocumentedBytes) {
   std::string response(22, '\0');
   ASSERT_OK(lease.stream().ReadExactly(response.data(), response.size()));
   EXPECT_EQ(testing::HexDump(response),
-            testing::HexExample("docs/internals/protocols/bulk_transport.md", "response"));
+            testing::HexExample("common/rpc/bulk/FORMATS.md", "response"));
 }
 
 TEST_F(BulkTransportTest, ASourceOfUnknownLengthMayEndWithAWholePart) {

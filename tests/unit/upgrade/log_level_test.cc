@@ -73,7 +73,7 @@ struct LoneMember {
 
 TEST(LogLevelTest, TheRecordIsAsDocumentedAndNoCommandOfAnOlderRelease) {
   const std::string record = EncodeLevelRecord(1);
-  EXPECT_EQ(HexDump(record), HexExample("docs/internals/formats/raft_storage.md", "level"));
+  EXPECT_EQ(HexDump(record), HexExample("common/raft/FORMATS.md", "level"));
   EXPECT_FALSE(v1::master_log::Entry().ParseFromString(record));
   EXPECT_FALSE(v1::shardctl_log::Command().ParseFromString(record));
   EXPECT_THAT(DecodeLevelRecord(record + "x", 1), StatusIs(absl::StatusCode::kDataLoss));

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdint>
-#include <fstream>
-#include <iterator>
 #include <set>
 #include <string>
 #include <utility>
@@ -15,6 +13,7 @@
 #include "catalog/protocol/xml.h"
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
+#include "tests/support/hex_example.h"
 
 namespace ballast::s3 {
 namespace {
@@ -45,20 +44,17 @@ std::string ApplyRules(const std::string& rules, Replication& replication) {
 }
 
 TEST(ReplicationRulesTest, ReadsTheDocumentedRecord) {
-  std::ifstream file("docs/internals/formats/replication_records.md");
-  const std::string page(std::istreambuf_iterator<char>(file), {});
-  const auto example = [&](const char* start) {
-    const auto begin = page.find(start);
-    return page.substr(begin, page.find("```", begin) - begin);
+  const auto example = [](const char* name) {
+    return testing::MarkedBlock("replication/FORMATS.md", "json", name);
   };
-  const Replication read = ParseReplication(example("{\"targets\"")).value();
+  const Replication read = ParseReplication(example("targets")).value();
   ASSERT_EQ(read.targets.size(), 1u);
   EXPECT_EQ(read.targets[0].id, 7301948822213519571u);
   EXPECT_EQ(read.targets[0].rules.at(0),
             (ReplicationRule{
                 .id = "offsite-1", .priority = 1, .prefix = "2026/", .tags = {{"keep", "yes"}}}));
   EXPECT_EQ(ParseReplication(EncodeReplication(read)).value(), read);
-  const std::vector<StoreRule> rules = ParseStoreRules(example("{\"rules\"")).value();
+  const std::vector<StoreRule> rules = ParseStoreRules(example("all-buckets")).value();
   EXPECT_EQ(rules.at(0).destination, "offsite");
   EXPECT_EQ(ParseStoreRules(EncodeStoreRules(rules)).value(), rules);
 }

@@ -19,8 +19,7 @@ Record ExampleRecord() {
 
 TEST(MirrorRecordTest, TheDocumentsExampleIsWhatIsWritten) {
   const std::string bytes = EncodeRecord(ExampleRecord());
-  EXPECT_EQ(testing::HexDump(bytes),
-            testing::HexExample("docs/internals/formats/mirror.md", "mirror"));
+  EXPECT_EQ(testing::HexDump(bytes), testing::HexExample("common/mirror/FORMATS.md", "mirror"));
   EXPECT_TRUE(DecodeRecord(bytes).value() == ExampleRecord());
 }
 
@@ -28,8 +27,7 @@ TEST(MirrorRecordTest, AMetadataDirectoryMakesItVersionTwo) {
   Record record = ExampleRecord();
   record.places[0].use = Use::kMetadata;
   const std::string bytes = EncodeRecord(record);
-  EXPECT_EQ(testing::HexDump(bytes),
-            testing::HexExample("docs/internals/formats/mirror.md", "mirror2"));
+  EXPECT_EQ(testing::HexDump(bytes), testing::HexExample("common/mirror/FORMATS.md", "mirror2"));
   EXPECT_TRUE(DecodeRecord(bytes).value() == record);
   record.places[0].use = static_cast<Use>(3);
   EXPECT_TRUE(absl::IsDataLoss(DecodeRecord(EncodeRecord(record)).status()));

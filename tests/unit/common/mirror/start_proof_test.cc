@@ -164,8 +164,7 @@ TEST(HostRecordTest, TheDocumentsExampleIsReadAndEveryChangeIsDetected) {
                           .disks = {{"/d1/s", {"/d1", "/s"}, true, true, false},
                                     {"/d2", {"/", "/d2"}, true, false, true}}};
   const std::string bytes = EncodeHostRecord(record);
-  EXPECT_EQ(testing::HexDump(bytes),
-            testing::HexExample("docs/internals/formats/mirror.md", "host"));
+  EXPECT_EQ(testing::HexDump(bytes), testing::HexExample("common/mirror/FORMATS.md", "host"));
   EXPECT_TRUE(DecodeHostRecord(bytes).value() == record);
   for (size_t i = 0; i < bytes.size(); ++i) {
     std::string changed = bytes;

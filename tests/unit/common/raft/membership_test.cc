@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/raft/membership.h"
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/raft/membership_rules.h"
 #include "gtest/gtest.h"
+#include "tests/support/hex_example.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast {
@@ -41,11 +41,8 @@ absl::StatusOr<Membership> PlanWith(const Membership& current, MembersRequest::C
 TEST(MembershipTest, TheDocumentsExampleIsWhatIsWritten) {
   Membership membership = MembershipWith(7, 1, 1);
   membership.author_address = "h:1";
-  EXPECT_EQ(absl::BytesToHexString(EncodeMembership(membership)),
-            "424c53544d4252310700000000000000"
-            "000000000000000003000000683a3102"
-            "010000000103000000683a3102000000"
-            "0003000000683a32");
+  EXPECT_EQ(testing::HexDump(EncodeMembership(membership)),
+            testing::HexExample("common/raft/FORMATS.md", "members"));
 }
 
 TEST(MembershipTest, DecodesOnlyWhatItEncodes) {

@@ -202,7 +202,7 @@ TEST(ManifestTest, TheDocumentsExampleIsWhatIsWritten) {
       .configuration = "cfg",
       .files = {{.name = "group", .bytes = 2, .crc = ComputeCrc32c("{}")}}};
   EXPECT_EQ(testing::HexDump(EncodeManifest(manifest)),
-            testing::HexExample("docs/internals/formats/raft_storage.md", "manifest"));
+            testing::HexExample("common/raft/FORMATS.md", "manifest"));
 }
 
 }  // namespace

@@ -116,7 +116,7 @@ TEST(VoterEntryTest, TheDocumentsExampleIsWhatIsWritten) {
   record.founding = {.incarnations = {{NodeId(1), 0xa1}, {NodeId(2), 0xb2}, {NodeId(3), 0xc3}},
                      .end = {1, 1}};
   EXPECT_EQ(testing::HexDump(EncodeVoterRecord(record)),
-            testing::HexExample("docs/internals/formats/raft_storage.md", "voter"));
+            testing::HexExample("common/raft/FORMATS.md", "voter"));
 }
 
 }  // namespace

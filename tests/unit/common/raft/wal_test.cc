@@ -496,8 +496,7 @@ TEST(WalFormatTest, TheDocumentsExampleIsWhatIsWritten) {
   configuration.type = EntryType::kChange;
   AppendWalRecord(header, {.lsn = 3, .batch = 1}, Entries(1, {configuration, Entry(3, "hello")}),
                   &bytes);
-  EXPECT_EQ(testing::HexDump(bytes),
-            testing::HexExample("docs/internals/formats/raft_storage.md", "wal"));
+  EXPECT_EQ(testing::HexDump(bytes), testing::HexExample("common/raft/FORMATS.md", "wal"));
 }
 
 }  // namespace

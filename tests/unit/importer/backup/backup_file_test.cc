@@ -36,7 +36,7 @@ std::string OneImageBytes(const format::Group& group, absl::string_view image) {
 
 TEST(BackupFileTest, MatchesTheDocumentedExample) {
   EXPECT_EQ(testing::HexDump(OneImageBytes(SampleGroup(0, 2), "{}")),
-            testing::HexExample("docs/internals/formats/backup_file.md", "backup"));
+            testing::HexExample("client/backup/FORMATS.md", "backup"));
 }
 
 TEST(BackupFileTest, ReassemblesAnImageOfManyPieces) {

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/core/chunk_index.h"
 
-#include <fstream>
-#include <sstream>
 #include <string>
 
 #include "absl/strings/str_format.h"
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
+#include "tests/support/hex_example.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::chunkserver {
@@ -139,13 +138,7 @@ TEST(ChunkFormatTest, TheDocumentShowsExactlyWhatIsWritten) {
   constexpr absl::string_view kData = "Ballast keeps itself level.\n";
   const std::string file =
       EncodeChunkPrefix(HeaderOf(kData, ChunkHandle(ShardId(3), 17).value())) + std::string(kData);
-  std::ifstream in("docs/internals/formats/chunk_file.md");
-  ASSERT_TRUE(in) << "run it from the top of the tree";
-  std::stringstream document;
-  document << in.rdbuf();
-  EXPECT_NE(document.str().find(HexDump(file)), std::string::npos)
-      << "docs/internals/formats/chunk_file.md should contain:\n"
-      << HexDump(file);
+  EXPECT_EQ(HexDump(file), testing::HexExample("services/chunkserver/FORMATS.md", "chunk"));
 }
 
 }  // namespace

@@ -54,7 +54,7 @@ TEST(ContainerFormatTest, TheDocumentsExampleIsWhatIsWritten) {
       absl::StrAppend(&dump, row, "\n");
     }
   }
-  EXPECT_EQ(dump, testing::HexExample("docs/internals/formats/container_file.md", "container"));
+  EXPECT_EQ(dump, testing::HexExample("services/chunkserver/FORMATS.md", "container"));
 }
 
 TEST(ContainerFormatTest, DamageBeforeACommitRecordIsNotATornTail) {

@@ -322,7 +322,7 @@ TEST(ScrubNoteTest, IsAsTheDocumentSays) {
     absl::StrAppend(&dump, is_zero ? (skipping ? "" : "*\n") : absl::StrCat(line, "\n"));
     skipping = is_zero;
   }
-  EXPECT_EQ(dump, testing::HexExample("docs/internals/formats/chunk_server_folder.md", "scrub"));
+  EXPECT_EQ(dump, testing::HexExample("services/chunkserver/FORMATS.md", "scrub"));
 }
 
 TEST(ScrubNoteTest, DamageIsFound) {

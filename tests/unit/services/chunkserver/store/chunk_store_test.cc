@@ -6,6 +6,7 @@
 #include "gtest/gtest.h"
 #include "services/chunkserver/store/chunk_store_disk.h"
 #include "services/chunkserver/store/chunk_verification.h"
+#include "tests/support/hex_example.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/services/chunkserver/store/store_fixture.h"
 
@@ -285,10 +286,8 @@ TEST_F(ChunkStoreTest, ADamagedListOfDamageIsAnEmptyOne) {
 }
 
 TEST_F(ChunkStoreTest, TheDocumentShowsTheListOfDamage) {
-  ASSERT_OK_AND_ASSIGN(
-      const std::string document,
-      ReadFile(PosixFileSystem(), "docs/internals/formats/chunk_server_folder.md"));
-  EXPECT_NE(document.find(EncodeDamagedList({ChunkHandle(ShardId(1), 5)})), std::string::npos);
+  EXPECT_EQ(EncodeDamagedList({ChunkHandle(ShardId(1), 5)}),
+            testing::MarkedBlock("services/chunkserver/FORMATS.md", "text", "damaged"));
 }
 
 TEST_F(ChunkStoreTest, AProcessOutOfDescriptorsTakesNoChunkForCorrupt) {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "tests/support/hex_example.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/services/chunkserver/store/store_fixture.h"
 
@@ -36,10 +37,8 @@ TEST_F(ServerIdentityTest, CountsEveryStartDurably) {
 
 TEST_F(ServerIdentityTest, TheDocumentShowsTheIdentityFile) {
   ASSERT_OK(FormatFolder(fs_, kFolder, kCluster, kServer));
-  ASSERT_OK_AND_ASSIGN(
-      const std::string document,
-      ReadFile(PosixFileSystem(), "docs/internals/formats/chunk_server_folder.md"));
-  EXPECT_NE(document.find(*ReadFile(fs_, "/cs/identity")), std::string::npos);
+  EXPECT_EQ(*ReadFile(fs_, "/cs/identity"),
+            testing::MarkedBlock("services/chunkserver/FORMATS.md", "text", "identity"));
 }
 
 TEST_F(ServerIdentityTest, OneProcessPerFolder) {

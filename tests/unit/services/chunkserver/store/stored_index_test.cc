@@ -54,7 +54,7 @@ TEST(StoredIndexTest, TheDocumentsExampleIsWhatIsWrittenAndRead) {
   const std::string frame = EncodeIndexFrame(kIndexFileHeaderBytes, {chunk, container});
   const std::string file = EncodeIndexFileHeader(kCluster, 128) + frame;
   EXPECT_EQ(testing::HexDump(file),
-            testing::HexExample("docs/internals/formats/chunk_index_file.md", "index"));
+            testing::HexExample("services/chunkserver/FORMATS.md", "index"));
   const auto entries = DecodeIndexFrame(kIndexFileHeaderBytes, frame);
   ASSERT_TRUE(entries.has_value());
   IndexContents contents;
@@ -324,7 +324,7 @@ TEST(LargeRecordTest, TheDocumentsExampleIsWhatIsWritten) {
   std::string bytes;
   AppendRecord({kCluster, 0x8899aabbccddeeff}, record, data, bytes);
   EXPECT_EQ(testing::HexDump(bytes.substr(0, 48)),
-            testing::HexExample("docs/internals/formats/container_file.md", "large"));
+            testing::HexExample("services/chunkserver/FORMATS.md", "large"));
 }
 
 // Every reading is 10 ms later, as if a hard disk had been waited for.

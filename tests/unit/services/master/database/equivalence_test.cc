@@ -322,7 +322,7 @@ TEST_P(EquivalenceTest, TheCatalogMatchesTheDocumentedExample) {
   while (memory_.ShardOf(key) != ShardId(2)) ++key.back();
   Put(key);
   EXPECT_EQ(testing::HexDump(TakeCheckpoint().at(kCatalogImageName).substr(0, 14)),
-            testing::HexExample("docs/internals/formats/metadata_database.md", "catalog"));
+            testing::HexExample("services/master/FORMATS.md", "catalog"));
 }
 
 TEST(SparsePagesTest, MemoryFollowsTheSurvivingChunks) {

@@ -289,8 +289,7 @@ TEST_F(SalvageTest, OpensTheDocumentedCatalogWithALostValue) {
       "0101010204010001016201000300"
       "0101"
       "087200000004622f6107");
-  EXPECT_EQ(testing::HexDump(image),
-            testing::HexExample("docs/internals/formats/metadata_database.md", "lost"));
+  EXPECT_EQ(testing::HexDump(image), testing::HexExample("services/master/FORMATS.md", "lost"));
   const auto database = ObjectDatabase::Open(
       [](const std::shared_ptr<store::TableDirectory>& directory, absl::string_view) {
         return store::RocksOpener(MiB(8))(directory, "");

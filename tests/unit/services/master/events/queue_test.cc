@@ -264,7 +264,7 @@ TEST_F(EventQueueTest, TheRecordMatchesTheDocumentedExample) {
   mlog::ImageRecord record;
   *record.mutable_event() = EventQueues::Parse(shard().events().Find("t")->events.at(2));
   EXPECT_EQ(testing::HexDump(record.SerializeAsString()),
-            testing::HexExample("docs/internals/formats/event_queue.md", "event"));
+            testing::HexExample("services/master/FORMATS.md", "event"));
 }
 
 TEST(EventQueuesTest, AnImageWithEventsOutOfOrderOrRangeIsRefused) {

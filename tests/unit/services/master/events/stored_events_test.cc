@@ -229,8 +229,7 @@ TEST_F(StoredEventsTest, TheRecordsMatchTheDocumentedExample) {
   for (mlog::ImageRecord record; *reader.Next(record);) {
     if (record.has_auxiliary() || record.has_event_queue()) bytes += record.SerializeAsString();
   }
-  EXPECT_EQ(testing::HexDump(bytes),
-            testing::HexExample("docs/internals/formats/event_queue.md", "stored"));
+  EXPECT_EQ(testing::HexDump(bytes), testing::HexExample("services/master/FORMATS.md", "stored"));
 }
 
 class EventLimitTest : public ControlFixture {

@@ -39,8 +39,7 @@ TEST(RegistryFileTest, HasTheFormatOfItsDocument) {
   testing::MemFileSystem fs;
   ASSERT_OK(WriteRegistryFile(fs, kPath, Example()));
   ASSERT_OK_AND_ASSIGN(const std::string bytes, ReadFile(fs, kPath));
-  EXPECT_EQ(testing::HexDump(bytes),
-            testing::HexExample("docs/internals/formats/master_folder.md", "registry"));
+  EXPECT_EQ(testing::HexDump(bytes), testing::HexExample("services/master/FORMATS.md", "registry"));
 }
 
 TEST(RegistryFileTest, NoChangedBitAndNoCutIsOverlooked) {

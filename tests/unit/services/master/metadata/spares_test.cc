@@ -61,8 +61,7 @@ TEST_F(SparesTest, TheRecordMatchesTheDocumentedExample) {
   Reserve(7);
   std::string bytes;
   shard().drafts().Export([&](const mlog::Draft& draft) { bytes += draft.SerializeAsString(); });
-  EXPECT_EQ(testing::HexDump(bytes),
-            testing::HexExample("docs/internals/formats/spare_draft.md", "spare"));
+  EXPECT_EQ(testing::HexDump(bytes), testing::HexExample("services/master/FORMATS.md", "spare"));
 }
 
 TEST_F(SparesTest, SizeAndNumberAreLimited) {

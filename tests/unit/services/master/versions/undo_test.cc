@@ -330,7 +330,7 @@ TEST_F(UndoTest, TheRecordMatchesTheDocumentedExample) {
   while (*reader.Next(record) && !record.has_auxiliary()) {
   }
   EXPECT_EQ(testing::HexDump(record.SerializeAsString()),
-            testing::HexExample("docs/internals/formats/auxiliary_table.md", "deleted"));
+            testing::HexExample("services/master/FORMATS.md", "deleted"));
 }
 
 }  // namespace
