@@ -12,7 +12,7 @@
 namespace ballast::admin::switchover {
 namespace {
 
-using testing::ElementsAre;
+using ::testing::ElementsAre;
 
 Stores SourceAndCopy() {
   Stores stores{kSwitch, {}, {}};
