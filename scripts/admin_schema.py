@@ -21,7 +21,6 @@ from typing import Any
 from google.protobuf import descriptor_pb2
 
 TOP = Path(__file__).resolve().parent.parent
-METHODS_PAGE_PATH = "docs/reference/admin_methods.md"
 # Committed, because npm installs the Node package from git without a build. The console uses it too.
 TYPESCRIPT_PATH = "client/node/types/admin_types.d.ts"
 
@@ -418,30 +417,8 @@ def typescript_types(service: Service) -> str:
     return "\n".join(lines) + "\n"
 
 
-METHODS_PAGE_HEAD = f"""\
-# Admin methods
-
-{NOTICE}
-
-These are the methods of `ballast.v1.admin.Admin`. The [service definition](../../protos/admin_service.proto)
-and the [OpenAPI document](admin_api.md) have their requests, responses and errors.
-
-| column | meaning |
-|---|---|
-| subcommand | names the call in the audit log, after `ballast`. To make a call about disks or machines, use \
-`ballast disk` or `ballast machine` |
-| role | the least role of a gRPC caller: `client`, `node`, `administrator`, or `local_user`, which is root or the \
-server's user on its machine |
-| key | the least access key of an HTTP or console caller: `read_only` or `unrestricted`; `none` if no key suffices |
-| action | what a [policy](../s3/access.md#administrators) must allow to any other key. Without one, no policy \
-suffices. Users may call those marked "own" for their own keys |
-| effect | `read`; `read_secrets`; `idempotent`, a change that is safe to repeat; or `change`, whose repetition may \
-fail or make a second change. All but `read` are audited |
-"""
-
-
-def methods_page(service: Service) -> str:
-    lines = [METHODS_PAGE_HEAD.rstrip()]
+def methods_tables(service: Service) -> str:
+    lines = []
     for title, note in service.sections.items():
         lines += ["", f"## {title}", "", *([note, ""] if note else []),
                   "| method | subcommand | role | key | action | effect | description |", "|---" * 7 + "|"]
@@ -454,24 +431,22 @@ def methods_page(service: Service) -> str:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--check", action="store_true", help="write nothing, and fail if a file is not current")
+    parser.add_argument("--check", action="store_true", help="write nothing, and fail if the types are not current")
     parser.add_argument("--openapi-source", type=Path, help="write only this C++ file, with the OpenAPI document")
+    parser.add_argument("--methods", action="store_true", help="only print the tables of methods, for the site")
     arguments = parser.parse_args()
-    check = arguments.check
     service = Service()
+    types = TOP / TYPESCRIPT_PATH
     if arguments.openapi_source:
         arguments.openapi_source.write_text(OPENAPI_SOURCE % openapi_document(service), encoding="utf-8")
-        return 0
-    outputs = {METHODS_PAGE_PATH: methods_page(service), TYPESCRIPT_PATH: typescript_types(service)}
-    stale = [path for path, text in outputs.items()
-             if not (TOP / path).exists() or (TOP / path).read_text(encoding="utf-8") != text]
-    for path in stale:
-        if check:
-            print(f"{path} is not current; run {COMMAND}", file=sys.stderr)
-        else:
-            (TOP / path).write_text(outputs[path], encoding="utf-8")
-            print(f"wrote {path}")
-    return 1 if check and stale else 0
+    elif arguments.methods:
+        print(methods_tables(service), end="")
+    elif not arguments.check:
+        types.write_text(typescript_types(service), encoding="utf-8")
+    elif types.read_text(encoding="utf-8") != typescript_types(service):
+        print(f"{TYPESCRIPT_PATH} is not current; run {COMMAND}", file=sys.stderr)
+        return 1
+    return 0
 
 
 if __name__ == "__main__":

@@ -86,13 +86,6 @@ run_fuzz() {
   done
 }
 
-run_docs() {
-  setup
-  build release
-  "$PYTHON" scripts/configuration_docs.py build/release/bin docs/reference/configuration.md
-  "$PYTHON" scripts/admin_schema.py
-}
-
 run_clean() {
   case "${1:-}" in
     "") find build -mindepth 1 -maxdepth 1 ! -name deps -exec rm -rf {} + 2>/dev/null || true ;;

@@ -4,6 +4,7 @@
 
 * A file outside docs/ that a page links to is published below source/: Markdown as a page, pictures as they are,
   and anything else as plain text. The site therefore needs no repository URL.
+* The references of flags and of admin methods are generated, and appended to their pages.
 * Headings get GitHub's anchors, and code fences may have several words, as in "sh tutorial".
 * Broken links and anchors, pages missing from the navigation, and resources from other hosts are warnings, which fail
   a strict build. MkDocs 1.4 checks only the first of these itself.
@@ -12,6 +13,8 @@
 import logging
 import posixpath
 import re
+import subprocess
+import sys
 from collections import Counter
 from html.parser import HTMLParser
 from pathlib import Path
@@ -27,6 +30,9 @@ KEEP_SUFFIX = (".md", ".png", ".svg")
 CODE_OR_LINK = re.compile(r"^ *```.*?^ *```|`[^`\n]*`|\]\((?![a-z]+:)(?P<path>[^)#\s]+)(?P<anchor>#[^)\s]*)?\)",
                           re.M | re.S)
 FENCE_WITH_WORDS = re.compile(r"^( *```\w+) .*$", re.M)
+# A page, and the script whose output continues it.
+GENERATED = {"reference/configuration.md": ["scripts/configuration_docs.py", "build/release/bin"],
+             "reference/admin_methods.md": ["scripts/admin_schema.py", "--methods"]}
 
 log = logging.getLogger("mkdocs.hooks.site")
 
@@ -94,6 +100,8 @@ def on_nav(nav: Any, files: Any, **_: Any) -> None:
 def on_page_markdown(markdown: str, page: Any, config: Any, **_: Any) -> str:
     config["mdx_configs"]["toc"]["slugify"] = github_anchors()
     path = page.file.src_uri
+    if path in GENERATED:
+        markdown += subprocess.check_output([sys.executable, "-B", *GENERATED[path]], cwd=TOP, text=True)
     markdown = replace_links(path, markdown,
                              lambda target: posixpath.relpath(site_path(target), posixpath.dirname(path) or "."))
     return FENCE_WITH_WORDS.sub(r"\1", markdown)

@@ -13,8 +13,6 @@ if(NOT BALLAST_SANITIZE)
   add_subdirectory(watchdog)
   ballast_add_test(tidy_test LABEL unit
     COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy_test.py)
-  ballast_add_test(released_names_test LABEL unit
-    COMMAND ${BALLAST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/interfaces/names_test.py)
   ballast_add_test(admin_schema LABEL unit
     COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/scripts/admin_schema.py --check)
 endif()

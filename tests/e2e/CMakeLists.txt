@@ -26,7 +26,5 @@ if(NOT BALLAST_SANITIZE)
   add_dependencies(e2e_programs watchdog_sample)
 endif()
 
-# docs/reference/configuration.md is what the programs say.
-ballast_add_test(configuration_doc LABEL integration
-  COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/scripts/configuration_docs.py --check
-          ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_SOURCE_DIR}/docs/reference/configuration.md)
+ballast_add_test(released_names_e2e LABEL integration
+  COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/interfaces/names_test.py)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The subcommands, flags, variables, RPCs, fields, metrics and package names of the last release still exist.
 
-At a release, run `names_test.py --record COMMIT` and empty REMOVED. `zcat` shows the recorded names.
+At a release, run `names_test.py --record` and empty REMOVED. `zcat` shows the recorded names.
 """
 
 import ast
@@ -9,14 +9,14 @@ import gzip
 import re
 import subprocess
 import sys
-import tempfile
 import unittest
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from google.protobuf.descriptor_pb2 import DescriptorProto, EnumDescriptorProto, FileDescriptorSet
 
-TOP = Path(__file__).resolve().parents[2]
+from cluster_case import BINARIES, TOP
+
 RECORD = Path(__file__).with_name("released_names.txt.gz")
 
 # Each has an upgrade step in the changelog.
@@ -26,9 +26,9 @@ REMOVED = re.compile(r"(command|flag|variable) ballast (servers|drain|undrain|no
 INTERNAL_PROTOS = re.compile(r"_log$|^chunkserver_(bulk|control|local)|^(drain|gateway|migration|minio|raft)_service")
 
 
-def command_names(tree: Path) -> Iterator[str]:
-    """Another test compares this page with the programs' --help."""
-    for section in re.split(r"(?m)^#+ ", (tree / "docs/reference/configuration.md").read_text())[2:]:
+def command_names() -> Iterator[str]:
+    helps = subprocess.check_output([sys.executable, TOP / "scripts/configuration_docs.py", BINARIES], text=True)
+    for section in re.split(r"(?m)^#+ ", helps)[1:]:
         command = section.splitlines()[0]
         yield f"command {command}"
         for flags in re.findall(r"(?m)^  (-[-\w,]+)", section):
@@ -45,9 +45,9 @@ def type_names(scope: str, messages: Iterable[DescriptorProto], enums: Iterable[
         yield from type_names(name, message.nested_type, message.enum_type)
 
 
-def proto_names(tree: Path) -> Iterator[str]:
-    paths = [path.relative_to(tree) for path in tree.glob("protos/*.proto") if not INTERNAL_PROTOS.search(path.stem)]
-    described = subprocess.check_output(["protoc", "-o/dev/stdout", *paths], cwd=tree)
+def proto_names() -> Iterator[str]:
+    paths = [path.relative_to(TOP) for path in TOP.glob("protos/*.proto") if not INTERNAL_PROTOS.search(path.stem)]
+    described = subprocess.check_output(["protoc", "-o/dev/stdout", *paths], cwd=TOP)
     for file in FileDescriptorSet.FromString(described).file:
         yield from type_names(file.package, file.message_type, file.enum_type)
         for service in file.service:
@@ -63,27 +63,24 @@ def python_names(scope: str, body: list[ast.stmt]) -> Iterator[str]:
             yield from (f"python {scope}{node.name} {one.arg}" for one in node.args.args + node.args.kwonlyargs)
 
 
-def package_names(tree: Path) -> Iterator[str]:
-    package = tree / "client/python/src/ballast_store"
+def package_names() -> Iterator[str]:
+    package = TOP / "client/python/src/ballast_store"
     exported = (package / "__init__.py").read_text()
     for path in package.glob("*.py"):
         body = ast.parse(path.read_text()).body
         yield from python_names("", [node for node in body if f'"{getattr(node, "name", "?")}"' in exported])
-    types = (tree / "client/node/types/index.d.ts").read_text()
+    types = (TOP / "client/node/types/index.d.ts").read_text()
     for name, members in re.findall(r"(?ms)^export (?:declare )?(?:class|interface) (\w+)(.*?)^}", types):
         yield from (f"node {name}.{one}" for one in re.findall(r"(?m)^  (?:readonly |static )?(\w+)[?(:<]", members))
 
 
-def names_of(tree: Path) -> set[str]:
-    metrics = re.findall(r"`(ballast_\w*[a-z])[`{]", (tree / "docs/operations/monitoring.md").read_text())
-    return {*command_names(tree), *proto_names(tree), *package_names(tree), *(f"metric {name}" for name in metrics)}
+def current_names() -> set[str]:
+    metrics = re.findall(r"`(ballast_\w*[a-z])[`{]", (TOP / "docs/reference/metrics.md").read_text())
+    return {*command_names(), *proto_names(), *package_names(), *(f"metric {name}" for name in metrics)}
 
 
-def record(commit: str) -> None:
-    with tempfile.TemporaryDirectory() as tree:
-        archive = subprocess.check_output(["git", "archive", commit, "client", "docs", "protos"], cwd=TOP)
-        subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
-        text = "".join(f"{name}\n" for name in sorted(names_of(Path(tree))))
+def record() -> None:
+    text = "".join(f"{name}\n" for name in sorted(current_names()))
     RECORD.write_bytes(gzip.compress(text.encode(), mtime=0))
 
 
@@ -92,11 +89,11 @@ class ReleasedNamesTest(unittest.TestCase):
 
     def test_exactly_the_removed_names_are_gone(self) -> None:
         released = set(gzip.decompress(RECORD.read_bytes()).decode().splitlines())
-        self.assertEqual(sorted(released - names_of(TOP)), sorted(filter(REMOVED.match, released)))
+        self.assertEqual(sorted(released - current_names()), sorted(filter(REMOVED.match, released)))
 
 
 if __name__ == "__main__":
-    if sys.argv[1:2] == ["--record"]:
-        record(sys.argv[2])
+    if sys.argv[1:] == ["--record"]:
+        record()
     else:
         unittest.main()
