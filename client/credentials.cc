@@ -52,7 +52,7 @@ absl::StatusOr<security::Credentials> FetchLocalCredentials(
   constexpr absl::Duration kTimeout = absl::Seconds(3);
   absl::Status failure = absl::PermissionDeniedError(
       "the cluster is secured: specify --credentials DIR or BALLAST_CREDENTIALS, which 'ballast "
-      "credentials' writes on a node");
+      "credentials' writes on a machine");
   for (const std::string& address : controllers) {
     if (!IsOwnHost(address)) continue;
     const auto local = CallServer<v1::GetLocalCredentialsResponse>(

@@ -25,7 +25,7 @@ void RespondWhileWaiting(const char* message, const Request& request, Response& 
 }  // namespace
 
 void WaitingEndpoint::Show() {
-  Show("this node waits for a majority of its cluster; its log names the other machines")
+  Show("this machine waits for a majority of its cluster; its log names the other machines")
       .IgnoreError();
 }
 

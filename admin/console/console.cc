@@ -240,7 +240,7 @@ WaitingConsole::WaitingConsole(const ConsoleFlags& flags, const EndpointFlags& s
 }
 
 void WaitingConsole::Show(absl::string_view reason) {
-  ShowSentence(absl::StrCat("This node waits for its cluster: ", reason));
+  ShowSentence(absl::StrCat("This machine waits for its cluster: ", reason));
 }
 
 void WaitingConsole::ShowSentence(absl::string_view sentence) {

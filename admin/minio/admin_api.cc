@@ -294,7 +294,7 @@ constexpr std::pair<absl::string_view, absl::string_view> kRouteReplacements[] =
     {"pools", "use 'ballast disk drain' or 'ballast machine remove'"},
     {"rebalance", "use 'ballast rebalance'"},
     {"kms", "use 'mc admin kms key' of a current mc, or 'ballast encryption'"},
-    {"update", "install the new release, and restart one node at a time"},
+    {"update", "install the new release, and restart one machine at a time"},
     {"inspect", "use 'ballast explain'"},
     {"lock", "requests take no locks; 'ballast trace' shows slow ones"},
     {"speedtest", "use an S3 benchmark such as warp"},

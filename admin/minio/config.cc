@@ -126,7 +126,7 @@ Body DescribeConfigKeys(Exchange& exchange) {
 Body RestartService(Exchange& exchange) {
   if (exchange.Parameter("action") != "restart") {
     return s3::MakeError(kUnknownRoute,
-                         "Ballast implements only the action 'restart'; to stop a node, send it "
+                         "Ballast implements only the action 'restart'; to stop a machine, send it "
                          "SIGTERM, and to copy its disks while it runs, use 'ballast hold'");
   }
   api::RestartNodesRequest request;

@@ -342,7 +342,7 @@ Body StreamLog(Exchange& exchange) {
   if (const std::string node = exchange.Parameter("node"); !node.empty() && node != exchange.host) {
     return s3::MakeError(
         kInvalidParameter,
-        "each node serves only its own log; use an alias with that node's address");
+        "each machine serves only its own log; use an alias with that machine's address");
   }
   api::FollowLogRequest request;
   if (uint32_t last = 0; absl::SimpleAtoi(exchange.Parameter("limit"), &last))

@@ -49,7 +49,7 @@ absl::Status CheckNewValue(const std::string& entry, const std::string& key,
   const Subsystem& row = *SubsystemOf(entry);
   if (IsListed(row.variable_only, key)) {
     return BadKey(entry, key,
-                  absl::StrCat("makes the nodes read a file, so only their variable ",
+                  absl::StrCat("makes the machines read a file, so only their variable ",
                                VariableOf(entry, key), " can set it"));
   }
   if (!IsListed(row.pem, key)) {
@@ -167,7 +167,7 @@ absl::Status CheckCallersChange(const Settings& before, const Settings& after,
     if (!ValueOf(variables, entry, key).empty()) {
       return BadKey(entry, moved,
                     absl::StrCat("must be set as ", VariableOf(entry, moved),
-                                 ", because a node has ", VariableOf(entry, key)));
+                                 ", because a machine has ", VariableOf(entry, key)));
     }
     if (ValueOf(after, entry, key).empty()) continue;
     if (IsListed(row.variable_only, key))

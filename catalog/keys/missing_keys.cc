@@ -99,7 +99,7 @@ std::optional<v1::Finding> FindMasterKeyOnDisks(client::Client& client,
                                "their old logs and backups, "
                                "so a stolen disk reveals encrypted objects",
                                {absl::StrCat("run 'ballast secure --rotate' once; then stop each "
-                                             "node in turn, and move security/sealing-",
+                                             "machine in turn, and move security/sealing-",
                                              use->former, ".key from its disks to a safe place"),
                                 ""});
   }

@@ -57,7 +57,7 @@ std::optional<v1::Finding> FindUnwrappedSealingKey(Client& client, Cancellation*
   return MakeFinding(
       v1::Finding::CODE_SEALING_KEY_UNWRAPPED, v1::Finding::SEVERITY_WARNING, {},
       "the sealing key is not wrapped on the disks of " + absl::StrJoin(nodes->unwrapped, ", "),
-      {"start every node with the same --sealing-key-wrap; unless that is none, then run",
+      {"start every machine with the same --sealing-key-wrap; unless that is none, then run",
        "ballast secure --rotate"});
 }
 

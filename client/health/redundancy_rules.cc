@@ -253,10 +253,11 @@ class Assessment {
                                      " has no leader, so its objects cannot be read or written"),
                         {"start or reconnect a majority of its machines"}));
       } else if (absl::IsDataLoss(it->second.status())) {
-        Summarize(MakeFinding(Finding::CODE_METADATA_DAMAGED, Finding::SEVERITY_CRITICAL,
-                              {Finding::Subject::KIND_GROUP, absl::StrCat("group ", group)},
-                              absl::StrCat("group ", group, ": ", it->second.status().message()),
-                              {"copy out what is readable, and see docs/operations/scale.md"}));
+        Summarize(MakeFinding(
+            Finding::CODE_METADATA_DAMAGED, Finding::SEVERITY_CRITICAL,
+            {Finding::Subject::KIND_GROUP, absl::StrCat("group ", group)},
+            absl::StrCat("group ", group, ": ", it->second.status().message()),
+            {"copy out what is readable, and see docs/operations/disks.md#damaged-metadata"}));
       } else if (!it->second.ok()) {
         Unknown(absl::StrCat("group ", group, ": ", it->second.status().message()));
       } else {
@@ -554,6 +555,9 @@ class Assessment {
       const std::string any = "any " + Quantity(directories, "directory", "directories");
       text += disks == 0 ? absl::StrCat(", because copies share a device (", any, " may fail)")
                          : ", or of " + any;
+    }
+    if (disks == 0 && directories == 0 && of_machines.starts_with("does not survive")) {
+      return of_machines + " or a disk";
     }
     return of_machines.empty() ? text : absl::StrCat(of_machines, "; ", text);
   }

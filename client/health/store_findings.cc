@@ -133,7 +133,7 @@ v1::Finding IncompleteDiskFinding(const std::string& name,
       {v1::Finding::Subject::KIND_DISK, name, disk.server_id()},
       absl::StrCat(name, " lacks ", absl::StrJoin(disk.lacks(), " and ")),
       {disk.problem().empty() ? "it does not count until it is updated; if that lasts, free space "
-                                "on it or see the node's log"
+                                "on it or see the machine's log"
                               : "it has failed, and is updated when it returns"});
 }
 

@@ -333,7 +333,8 @@ absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& d
   }
   if (ParseWrappedFile(credentials.key).has_value()) {
     return InvalidArgument(absl::StrCat(
-        directory, " holds the wrapped key of a node; use a directory from 'ballast credentials'"));
+        directory,
+        " holds the wrapped key of a machine; use a directory from 'ballast credentials'"));
   }
   if (const absl::Status status = CheckCredentials(credentials); !status.ok()) {
     return InvalidArgument(

@@ -20,7 +20,7 @@ test("logs are merged by time, and a replay adds nothing", () => {
   expect(feed.state().lines.map(({ line }) => line)).toEqual([lineAt(3), lineAt(2, "b"), lineAt(1)]);
 });
 
-test("requests are watched, paused and filtered", async ({ page, open, api, store, request }) => {
+test("requests are watched, paused and filtered @full", async ({ page, open, api, store, request }) => {
   await open("/activity");
   const state = page.getByRole("status");
   const rows = page.getByRole("list", { name: "requests" }).getByRole("button");
@@ -62,11 +62,11 @@ test("a stream reconnects, names a missing node, and holds still in a pause @ful
   await expect(page.getByRole("status")).toHaveText("Reconnecting");
   await button(page, "Pause").click();
   results.push({ ...lineAt(2, "b"), level: "ERROR", text: "second" }, { time: "", node: "b", node_error: "it is off" });
-  await expect(page.getByText("Node b is not shown: it is off.")).toBeVisible();
+  await expect(page.getByText("Machine b is not shown: it is off.")).toBeVisible();
   await expect(lines).toHaveText(["first"]);
   await button(page, "Resume").click();
   await expect(lines).toHaveText(["second", "first"]);
-  await page.getByRole("combobox", { name: "Node" }).selectOption("a");
+  await page.getByRole("combobox", { name: "Machine" }).selectOption("a");
   await expect(lines).toHaveText(["first"]);
 });
 

@@ -107,7 +107,7 @@ CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verb
       .String(
           "--credentials", &options.credentials,
           "Directory written by 'ballast credentials', for a secured cluster; not needed by root "
-          "and the store's user on a node")
+          "and the store's user on a machine")
       .String(
           "--endpoint", &options.endpoint,
           "URL of an S3 endpoint, to use with an access key from AWS_ACCESS_KEY_ID and "

@@ -77,7 +77,7 @@ absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& opti
     ProvisionedKey none;
     if (!wanted.secret.empty()) {
       none.note = absl::StrCat(options.minio_root ? "MINIO_ROOT_USER" : "--secret-key",
-                               " was NOT applied: a joined node uses the cluster's access keys");
+                               " was NOT applied: a joined machine uses the cluster's access keys");
     }
     return none;
   }

@@ -82,7 +82,7 @@ absl::Status ResolveCluster(Options& options) {
   join.rejoin = absl::StrSplit(absl::StrJoin(join.rejoin, ","), ',', absl::SkipEmpty());
   for (const std::string& id : join.rejoin) {
     if (absl::c_all_of(id, absl::ascii_isdigit)) continue;
-    return InvalidArgument(absl::StrCat("--rejoin: '", id, "' is not the numeric id of a node"));
+    return InvalidArgument(absl::StrCat("--rejoin: '", id, "' is not the numeric id of a machine"));
   }
   if (!join.token.empty()) return InvalidArgument("--join and --peers exclude each other");
   for (const std::string& peer : join.peers) RETURN_IF_ERROR(ValidateAddress(peer));
@@ -180,7 +180,7 @@ std::vector<std::string> RepeatMetadataFlag(const std::vector<std::string>& argu
 }
 
 constexpr char kDescription[] =
-    "Run a store with an S3 endpoint in one process, alone or as a node of a cluster.";
+    "Run a store with an S3 endpoint in one process, alone or in a cluster.";
 
 // `minio` is null for the text of --help.
 void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio) {
@@ -212,8 +212,8 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .String("--compression", &options.store.compression,
               "Compress new objects: on or off (default: the previous value; initially on)")
       .Bool("--degraded", &options.store.degraded,
-            "Start even if a missing disk is not named or may have newer metadata; its data is "
-            "rebuilt from the remaining disks")
+            "Start without a missing disk, although it may have newer metadata or is no longer on "
+            "the command line. Its data is rebuilt from the other disks")
       .Texts("--metadata", &options.metadata,
              "Directories on SSDs, one per device, that hold the metadata instead of the disks: "
              "--metadata DIR...; none moves it back (default: the previous value, initially none)")
@@ -223,7 +223,7 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
       .Duration("--election-timeout", &options.store.election_timeout,
                 "Time without contact with a leader before a new election, 50ms to 1m; use the "
                 "same value "
-                "on all nodes, longer than a write to the slowest disk")
+                "on all machines, longer than a write to the slowest disk")
       .Duration("--backup-interval", &options.store.backups.interval,
                 "Time between automatic backups of the metadata; 0: none")
       .Uint("--backup-keep", &options.store.backups.keep, "Number of automatic backups to keep")
@@ -234,39 +234,40 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
               "joined")
       .Addresses(
           "--peers", &options.join.peers,
-          "Form a cluster with these nodes (HOST:PORT, separated by commas, the same list on "
+          "Form a cluster with these machines (HOST:PORT, separated by commas, the same list on "
           "all); needs --cluster-secret")
       .Secret("--cluster-secret", &options.join.cluster_secret,
               "Secret that all --peers share, at least 16 characters (also "
               "BALLASTD_CLUSTER_SECRET_FILE)")
       .Bool("--bootstrap-alone", &options.join.bootstrap_alone,
-            "Let the first of --peers create the cluster while the host names of the others do not "
-            "exist; remove it everywhere before they join")
-      .Texts("--rejoin", &options.join.rejoin,
-             "Ids of nodes, separated by commas, that join their --peers again if they are locked "
-             "out or have lost their metadata")
-      .String("--node-name", &options.store.name,
-              "Name of this node when it joins or its cluster is secured (default: the host name)")
-      .String("--zone", &options.store.zone,
-              "Failure domain of this node's disks (default: the previous value, initially the "
-              "node's name)")
-      .String("--recover", &options.store.recover,
-              "Continue alone after a majority of the voters is lost for good; the value is the "
-              "cluster id, as confirmation")
-      .Environment("")
+            "Let the first of --peers create the cluster before the other host names resolve. "
+            "Remove this flag everywhere before the others join")
+      .Texts(
+          "--rejoin", &options.join.rejoin,
+          "Ids of machines, separated by commas, that join their --peers again if they are locked "
+          "out or have lost their metadata")
       .String(
-          "--recover-once", &options.store.recover_once,
-          "Like --recover, for settings that all nodes share: 'ask' logs a code, which is valid "
-          "only for that node and outage")
+          "--node-name", &options.store.name,
+          "Name of this machine when it joins or its cluster is secured (default: the host name)")
+      .String("--zone", &options.store.zone,
+              "Failure domain of this machine's disks (default: the previous value, initially the "
+              "machine's name)")
+      .String(
+          "--recover", &options.store.recover,
+          "Continue alone after most machines are lost permanently. Pass the cluster id to confirm")
+      .Environment("")
+      .String("--recover-once", &options.store.recover_once,
+              "Use instead of --recover if all machines share their settings. Pass 'ask' to log a "
+              "code on each machine, then pass the code of the one to recover")
       .String("--access-key", &options.first_key.id,
               "Access key, applied when it or its secret has changed (default: MINIO_ROOT_USER, or "
               "generated)")
       .Secret("--secret-key", &options.first_key.secret,
               "Secret of that key (default: MINIO_ROOT_PASSWORD, or generated once)")
       .String("--sealing-key-wrap", &options.sealing_key_wrap,
-              "What encrypts the keys on this node's disks: vault or vault:KEY (with "
-              "MINIO_KMS_VAULT_ENDPOINT), secret-key (MINIO_KMS_SECRET_KEY), or none (default: as "
-              "before; initially secret-key if that is set)")
+              "Encrypt the keys on this machine's disks. vault or vault:KEY: with the Vault at "
+              "MINIO_KMS_VAULT_ENDPOINT. secret-key: with MINIO_KMS_SECRET_KEY. none: do not "
+              "(default: the previous value; initially secret-key if that variable is set)")
       .Secret("--previous-kms-secret-key", &options.previous_kms_secret_key,
               "Former MINIO_KMS_SECRET_KEY, which opens the keys on the disks after a change")
       .Texts("--buckets", &options.buckets,
@@ -276,10 +277,10 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
               "File with buckets, policies, groups, users and keys to create or update at every "
               "start, as 'ballast apply' does")
       .String("--minio-data", &options.conversion.mode,
-              "What a first start does with MinIO's data on the disks: convert it, consume it "
-              "(which deletes each converted object, and cannot be undone), or ignore it. "
-              "While MinIO runs, check reports what would happen, and prepare copies the objects. "
-              "Later, abandon gives up what the conversion skipped")
+              "What to do with MinIO's data on the disks. convert: copy it into the store. "
+              "consume: also delete each converted object, irreversibly. ignore: start an empty "
+              "store. check: report what would happen. prepare: copy objects while MinIO runs. "
+              "abandon: give up what a conversion skipped")
       .Bool("--skip-unconvertible", &options.conversion.skip_unconvertible,
             "Convert MinIO's data although some of it is encrypted, damaged or otherwise not "
             "convertible")
@@ -294,8 +295,8 @@ void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio
           "Example: ballastd /srv/disk1 /srv/disk2\n"
           "With the metadata on SSDs: ballastd /srv/disk{1...6} --metadata /ssd1/meta /ssd2/meta\n"
           "To add a disk while it runs: ballast disk add /srv/disk3\n"
-          "To add a machine, run 'ballast machine add' on a node, and the line that it prints on "
-          "the new one.\n"
+          "To add a machine, run 'ballast machine add' here. Run the line that it prints on the "
+          "new machine.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   options.service_accounts.AddTo(flags);
   AddClockFlag(flags, &options.ignore_clock_sync);

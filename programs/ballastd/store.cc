@@ -281,11 +281,11 @@ absl::Status Store::ChooseAddress(const std::string& wanted, shardctl::Options& 
     const bool outdated =
         !wanted.empty() && IsLoopbackAddress(wanted) && !IsLoopbackAddress(stored);
     if (outdated)
-      notes_.push_back(
-          absl::StrCat("--cluster-address is ignored: other machines reach this node at ", stored));
+      notes_.push_back(absl::StrCat(
+          "--cluster-address is ignored: other machines reach this machine at ", stored));
     address_ = wanted.empty() || outdated ? stored : wanted;
     if (wanted.empty() && !IsOwnHost(address_)) {
-      notes_.push_back(absl::StrCat("other nodes look for this one at ", address_,
+      notes_.push_back(absl::StrCat("other machines look for this one at ", address_,
                                     ", which is not this machine's address; if it has changed, "
                                     "restart with --cluster-address"));
     }

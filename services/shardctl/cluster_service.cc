@@ -37,9 +37,9 @@ absl::Status CheckWrapsKeys(const v1::EnrollRequest& request) {
       security::WrappingOrigin() == security::kSecretKeyOrigin
           ? "the cluster wraps its sealing key, and MINIO_KMS_SECRET_KEY differs on this machine "
             "or "
-            "is not in use; give all nodes the same value, or set --sealing-key-wrap"
+            "is not in use; give all machines the same value, or set --sealing-key-wrap"
           : "the cluster wraps its sealing key with Vault; give this machine the same "
-            "--sealing-key-wrap and MINIO_KMS_VAULT_ variables as the other nodes");
+            "--sealing-key-wrap and MINIO_KMS_VAULT_ variables as the other machines");
 }
 
 }  // namespace
@@ -60,7 +60,7 @@ grpc::ServerUnaryReactor* ClusterService::Amend(grpc::CallbackServerContext* con
         const std::string after = record.SerializeAsString();
         if (after == before) return std::nullopt;
         if (after.size() > kClusterRecordBytesMax) {
-          return absl::FailedPreconditionError("the record of nodes and credentials is full");
+          return absl::FailedPreconditionError("the record of machines and credentials is full");
         }
         record.set_version(record.version() + 1);
         return command;
@@ -217,7 +217,8 @@ grpc::ServerUnaryReactor* ClusterService::RenewCertificate(
     ClusterRecord::Principal* const principal = FindPrincipal(record, caller.principal_id);
     if (principal == nullptr || principal->revoked() ||
         principal->role() != RoleName(Role::kNode)) {
-      return absl::FailedPreconditionError("only the current certificate of a node can be renewed");
+      return absl::FailedPreconditionError(
+          "only the current certificate of a machine can be renewed");
     }
     ASSIGN_OR_RETURN(*response->mutable_certificates(),
                      Certify(record, *principal, Stored(), 0, now_ms));

@@ -79,7 +79,7 @@ absl::Status CheckMoved(Call& call, const v1::Node& node) {
     return absl::OkStatus();
   }
   return absl::UnavailableError(
-      absl::StrCat("the node has not moved to ", node.address(), "; check its log"));
+      absl::StrCat("the machine has not moved to ", node.address(), "; check its log"));
 }
 
 // Secures a store that only its own machine could reach so far, and opens it to others.
@@ -96,7 +96,7 @@ absl::Status OpenPrivateStore(Call& call, const std::string& address, bool secur
   RETURN_IF_ERROR(call.Await(kMoveLimit, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
     nodes = ActiveNodes(cluster);
-    return nodes.empty() ? absl::UnavailableError("the node has not registered; check its log")
+    return nodes.empty() ? absl::UnavailableError("the machine has not registered; check its log")
                          : absl::OkStatus();
   }));
   v1::Node node = nodes.front();
@@ -104,7 +104,7 @@ absl::Status OpenPrivateStore(Call& call, const std::string& address, bool secur
   if (moves && WithHost(node.address(), host) != node.address()) {
     if (!IsLoopbackAddress(node.address())) {
       return absl::FailedPreconditionError(
-          absl::StrCat("this node is already reached at ", node.address(),
+          absl::StrCat("this machine is already reached at ", node.address(),
                        "; to change that, restart it with --cluster-address"));
     }
     v1::UpdateNodeRequest request;
@@ -183,7 +183,7 @@ absl::StatusOr<v1::Node> LookUpNode(const v1::ListNodesResponse& cluster, const 
     if (node.name() == what || absl::StrCat(node.node_id()) == what) return node;
   }
   return absl::NotFoundError(
-      absl::StrCat("there is no node '", what, "'; see 'ballast machine list'"));
+      absl::StrCat("there is no machine '", what, "'; see 'ballast machine list'"));
 }
 
 absl::StatusOr<v1::GetMembersResponse> AskControllers(Call& call,
@@ -374,7 +374,7 @@ absl::Status WatchNodeRemoval(Call& call, const api::WatchNodeRemovalRequest& re
     }));
     const v1::Node* const node = client::FindNode(cluster, request.id());
     if (node == nullptr)
-      return absl::NotFoundError(absl::StrCat("there is no node ", request.id()));
+      return absl::NotFoundError(absl::StrCat("there is no machine ", request.id()));
     if (node->state() == v1::NODE_STATE_ACTIVE)
       return absl::FailedPreconditionError(absl::StrCat(node->name(), " is not leaving"));
     api::NodeRemoval removal = RemovalOf(*node, node->state());

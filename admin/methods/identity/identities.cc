@@ -439,7 +439,7 @@ absl::StatusOr<api::RemoveOpenIdProviderResponse> RemoveOpenIdProvider(
   api::RemoveOpenIdProviderResponse response;
   if (const auto stored = store.Read(request.name()); stored.ok() && !stored->nodes.empty()) {
     return absl::FailedPreconditionError(
-        "the next start would bring this provider back; restart the nodes without its "
+        "the next start would bring this provider back; restart the machines without its "
         "MINIO_IDENTITY_OPENID_* variables or --service-accounts, or remove it with 'mc admin "
         "config', and then run this command to remove its users");
   }

@@ -336,7 +336,7 @@ absl::Status PlanRemoval(Call& call, const std::string& entry, bool force, confi
   if (HasIntegration(call, stored, entry)) {
     return absl::FailedPreconditionError(absl::StrCat(entry, " is set up by the variables ",
                                                       config::VariableOf(entry, "*"),
-                                                      "; restart the nodes without them"));
+                                                      "; restart the machines without them"));
   }
   if (!was_stored) return NoSuchIntegration(entry);
   return force ? absl::OkStatus() : CheckNothingIsLost(call, before, stored, entry);

@@ -38,10 +38,11 @@ struct VaultKey {
 absl::Status WithVersionRemedy(const absl::Status& failure, absl::string_view ciphertext) {
   if (!IsRetiredVaultKeyVersion(failure)) return failure;
   const absl::string_view rest = absl::StripPrefix(ciphertext, "vault:v");
-  return {failure.code(),
-          absl::StrCat(failure.message(), "; in Vault, lower min_decryption_version to ",
-                       rest.substr(0, rest.find(':')),
-                       ", start every node again with --sealing-key-wrap, and only then raise it")};
+  return {
+      failure.code(),
+      absl::StrCat(failure.message(), "; in Vault, lower min_decryption_version to ",
+                   rest.substr(0, rest.find(':')),
+                   ", start every machine again with --sealing-key-wrap, and only then raise it")};
 }
 
 absl::StatusOr<VaultKey> OpenVaultOrigin(const Vaults& vaults, const std::string& origin) {

@@ -114,7 +114,8 @@ class TrustAgent {
 
 // Programs exit with status 2 when they are locked out, so that they are not restarted.
 inline constexpr char kLockedOutText[] =
-    "this node is locked out: it was removed from its cluster, or the cluster was restored; to add "
-    "it again, run 'ballast machine add' on another node and start this one with --join";
+    "this machine is locked out: it was removed from its cluster, or the cluster was restored; to "
+    "add "
+    "it again, run 'ballast machine add' on another machine and start this one with --join";
 
 }  // namespace ballast

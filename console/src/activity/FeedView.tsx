@@ -37,7 +37,7 @@ export function FeedView<Line extends FeedLine>({ feed, noun, hint, matches = ()
       (!search || textOf(line).toLowerCase().includes(search.toLowerCase())),
   );
   const nodes = Object.keys(feed.nodes).sort();
-  const warnings = nodes.flatMap((name) => (feed.nodes[name] ? `Node ${name} is not shown: ${feed.nodes[name]}.` : []));
+  const warnings = nodes.flatMap((name) => (feed.nodes[name] ? `Machine ${name} is not shown: ${feed.nodes[name]}.` : []));
   if (feed.lost > 0) warnings.push(`${formatCount(feed.lost, noun)} came too fast to be shown. Narrow the filters.`);
   const state = held ? "Paused" : feed.connection;
   return (
@@ -63,8 +63,8 @@ export function FeedView<Line extends FeedLine>({ feed, noun, hint, matches = ()
           {nodes.length > 0 && (
             <NativeSelect
               size="xs"
-              aria-label="Node"
-              data={[{ value: "", label: "All nodes" }, ...nodes]}
+              aria-label="Machine"
+              data={[{ value: "", label: "All machines" }, ...nodes]}
               value={node}
               onChange={setNode}
             />

@@ -18,7 +18,7 @@ export function Field({ field, stored, draft, redirected, onChange }: Props) {
   const saved = stored?.values.find((one) => one.key === key)?.value ?? "";
   const value = draft ?? saved;
   const disabled = stored?.from_variables.includes(key);
-  const common = { label, disabled, description: disabled ? "Set by a node's environment variable." : field.help };
+  const common = { label, disabled, description: disabled ? "Set by an environment variable." : field.help };
   const edit = (next: string, unchanged = saved) => onChange(next === unchanged ? undefined : next);
 
   if (field.type === "TYPE_SWITCH") {

@@ -29,7 +29,7 @@ export function NamedKeys() {
                 {is_default && <Badge color="gray">Default</Badge>}
                 <Text size="xs" c={problem ? "var(--bad)" : "dimmed"}>
                   {problem.replace(`${VAULT}: `, "") ||
-                    `protected by ${master_key} in ${source === "vault" ? "Vault" : "the nodes' key file"}`}
+                    `protected by ${master_key} in ${source === "vault" ? "Vault" : "the key file"}`}
                 </Text>
               </Group>
             ))}

@@ -415,7 +415,7 @@ void AddSettingVerbs(client::Verbs& verbs) {
                   "off, read, download (read and list), upload (write and delete) or public (all)",
                   false)
       .Footer(
-          "Objects with a public ACL of their own stay public.\n"
+          "off also closes the objects that have a public ACL of their own.\n"
           "Example: ballast bucket public photos read");
   add("tags", "Show, add or remove a bucket's tags", RunTags, CheckTags)
       .Positionals("TAG", &flags->pairs, "KEY=VALUE to add or replace", false)

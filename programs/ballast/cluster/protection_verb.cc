@@ -85,8 +85,8 @@ absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
   }
   if (!command.options.quiet && !command.options.json && RisesWithMachines(flags)) {
     Note(
-        "as machines join, ballastd raises this to 1 with two machines and to 2 with three or "
-        "more, unless it runs with --replicas");
+        "adding machines can raise this number to 2; to prevent that, start ballastd with "
+        "--replicas");
   }
   if (flags.wait) {
     int polls = 0;
@@ -116,12 +116,12 @@ void AddProtectionVerb(Verbs& verbs) {
           [flags](const std::set<std::string>& given) { return CheckProtection(*flags, given); })
       .Positional("BUCKET", &flags->bucket, "Change this bucket instead of the default", false)
       .String("--survive", &flags->survive,
-              "Lost disks to survive, 0 to 4; without --erasure, the setting becomes auto unless "
-              "it is compact and that gives this number")
+              "Number of disks that may fail, 0 to 4. Without --erasure, the erasure profile is "
+              "chosen again")
       .Environment("")
       .String("--erasure", &flags->erasure,
-              "compact (survive as many machines as the metadata), auto (as many as replicas "
-              "would), off (replicas), or K+M such as 4+2")
+              "compact: use the least space. auto: survive as many lost machines as replicas "
+              "would. off: use replicas. K+M: that many data and parity fragments, such as 4+2")
       .Environment("")
       .Bool("--inherit", &flags->inherit, "Let the bucket follow the default again")
       .Environment("")

@@ -174,9 +174,9 @@ void AddServerVerbs(Verbs& verbs) {
             if (!given.contains("--bucket")) reclaim->clear_bucket();
             return absl::OkStatus();
           })
-      .String(
-          "--retained", reclaim->mutable_retained(),
-          "At a copy: instead erase what its source deleted at least this long ago, such as 30d")
+      .String("--retained", reclaim->mutable_retained(),
+              "At a replication destination: erase only what the source deleted at least this long "
+              "ago, such as 30d")
       .Environment("")
       .String("--bucket", reclaim->mutable_bucket(), "With --retained: only in this bucket")
       .Environment("");
@@ -193,17 +193,19 @@ void AddDiskStateVerbs(Verbs& verbs) {
     return *wait ? AwaitDrains(command) : absl::OkStatus();
   };
   verbs.Add("disk drain", "Move all chunks off disks and stop placing new ones on them", drain)
-      .Positionals("SERVER", &verbs.options.servers, "Server ids, names or addresses")
+      .Positionals("DISK", &verbs.options.servers,
+                   "Ids, names or addresses, as shown by 'disk list'")
       .Bool("--wait", wait.get(), "Wait until all drains are done")
       .Environment("")
       .Footer("Examples: ballast disk drain 10.0.0.5:7600, ballast disk drain node2:/srv/disk1");
   verbs
       .Add("disk undrain", "Return drained or removed disks to service",
            [](Command& command) { return SetState<api::UndrainServersRequest>(command, "active"); })
-      .Positionals("SERVER", &verbs.options.servers, "Server ids, names or addresses")
+      .Positionals("DISK", &verbs.options.servers,
+                   "Ids, names or addresses, as shown by 'disk list'")
       .Footer("Example: ballast disk undrain 10.0.0.5:7600");
   verbs.Add("disk remove", "Remove drained or failed disks permanently", RunServersRemove)
-      .Positionals("SERVER", &verbs.options.servers,
+      .Positionals("DISK", &verbs.options.servers,
                    "Ids, names or addresses, as shown by 'disk list'")
       .Bool("--force", &verbs.options.force,
             "Remove them even if data is lost, and list the affected objects")
@@ -384,9 +386,9 @@ absl::Status RunCopies(Command& command) {
 
 void AddRebalanceVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
-  verbs.Add("rebalance", "Check and rebalance disk usage across servers");
+  verbs.Add("rebalance", "Check and even out the usage of the disks");
   verbs
-      .Add("rebalance check", "Show overloaded and underloaded servers and the rebalancing status",
+      .Add("rebalance check", "Show overloaded and underloaded disks and the rebalancing status",
            RunRebalanceCheck)
       .Footer("Example: ballast rebalance check");
   verbs
@@ -396,7 +398,7 @@ void AddRebalanceVerbs(Verbs& verbs) {
            })
       .Uint("--moves", &options.moves_shown, "Number of moves to show, 0 to 1000")
       .Footer("Example: ballast rebalance plan --moves 20");
-  verbs.Add("rebalance run", "Rebalance the servers now and show progress", RunRebalanceRun)
+  verbs.Add("rebalance run", "Rebalance the disks now and show progress", RunRebalanceRun)
       .Bool("--no-wait", &options.no_wait, "Start rebalancing and return immediately")
       .Footer("Example: ballast rebalance run --no-wait");
   verbs.Add("rebalance stop", "Stop scheduling new moves", RunRebalanceStop)
@@ -413,7 +415,7 @@ void AddRebalanceVerbs(Verbs& verbs) {
           "another store, see 'ballast replicate'.\nExample: ballast copies --ended 20");
   verbs.Add("repair", "Control automatic repair");
   verbs
-      .Add("repair all", "Resume full repair after many servers became unresponsive at once",
+      .Add("repair all", "Repair everything now, without waiting for unresponsive disks",
            RunRepairAll)
       .Footer("Example: ballast repair all");
 }

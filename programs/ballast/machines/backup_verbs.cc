@@ -82,7 +82,7 @@ absl::string_view MissingAdvice(const RestoreReport& report, const RestoreOption
   }
   if (report.has_other_machines) {
     return "these objects may be intact on the other machines: join those again with their disks "
-           "(docs/operations/backup.md) before you delete anything";
+           "(docs/recover/backup.md) before you delete anything";
   }
   if (!report.absent_servers.empty()) {
     return "these objects may be intact on an absent disk: mount it and restore with all disks";
@@ -406,7 +406,7 @@ void AddRecordVerbs(client::Verbs& verbs) {
   const auto key = std::make_shared<std::string>();
   verbs.Add("record", "Repair the store's own records of buckets, users and other settings");
   verbs
-      .Add("record reset", "Give up an unreadable record, without granting access",
+      .Add("record reset", "Replace an unreadable record with one that grants no access",
            [key](client::Command& command) { return RunRecordReset(command, *key); })
       .Positional("KEY", key.get(), "The record, as 'ballast status' names it")
       .Footer("Example: ballast record reset .ballast/s3/buckets/photos");

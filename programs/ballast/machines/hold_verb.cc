@@ -73,7 +73,7 @@ class HoldClient {
   }
 
   // For a ballastd that has crashed: its files are not rolled back to this hold, wherever they are
-  // moved (docs/internals/formats/file_holds.md).
+  // moved (programs/ballastd/FORMATS.md).
   void Invalidate() const {
     for (const std::string& directory : directories_) {
       unlink(absl::StrCat(directory, "/file-holds/", absl::Hex(id_, absl::kZeroPad16), "/origin")
@@ -227,7 +227,7 @@ void AddHoldVerb(Verbs& verbs) {
   };
   verbs
       .Add(
-          "hold", "Keep the store's files fit for copying while a backup program runs",
+          "hold", "Run a program such as rsync while the store's files are safe to copy",
           [hold](Command& command) { return RunHold(command, *hold); }, check)
       .Positionals("PROGRAM", &hold->program, "The program and its arguments, after --")
       .NoEnvironment()

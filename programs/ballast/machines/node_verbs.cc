@@ -61,9 +61,9 @@ absl::Status RunInvite(Command& command, const InviteFlags& flags) {
       command, invitation, absl::StrCat("ballastd --join ", invitation.token(), " /srv/disk1\n")));
   if (command.notes_wanted() && !invitation.controllers().empty()) {
     Note(absl::StrCat("run this on the new machine within ", absl::FormatDuration(flags.valid),
-                      ", with its own directories and any --encryption-key-file of the others; it "
-                      "admits one machine, which must reach ",
-                      invitation.controllers(0), " and the next ports"));
+                      ", with its own disks. It must reach ", invitation.controllers(0),
+                      " and the next ports. The token admits one machine"));
+    Note("also give it the TLS flags and the --encryption-key-file, if this machine has them");
   }
   return absl::OkStatus();
 }
@@ -88,7 +88,7 @@ absl::Status RunNodeList(Command& command, bool with_removed) {
   return PrintEither(
       command, response,
       response.nodes().empty()
-          ? "no nodes are registered; 'ballast machine add' makes a ballastd the first one\n"
+          ? "no machines are registered; 'ballast machine add' makes a ballastd the first one\n"
           : table.ToString() + MasterGroupsText(response.master_groups()));
 }
 
@@ -165,7 +165,7 @@ absl::StatusOr<std::string> FindOwnMachine(Command& command) {
   }
   if (names.size() == 1) return names.begin()->second;
   return absl::FailedPreconditionError(
-      absl::StrCat(names.empty() ? "no node has" : "several nodes have",
+      absl::StrCat(names.empty() ? "no machine has" : "several machines have",
                    " an address of this host; name one from 'ballast machine list'"));
 }
 
@@ -212,7 +212,8 @@ void AddMayStopVerb(Verbs& verbs) {
   verbs
       .Add("machine may-stop", "Check that reads and writes would continue without a machine",
            [flags](Command& command) { return RunMayStop(command, *flags); })
-      .Positional("NODE", &flags->node, "Name or id (default: the machine that runs this command)",
+      .Positional("MACHINE", &flags->node,
+                  "Name or id (default: the machine that runs this command)",
                   /*required=*/false)
       .Bool("--wait", &flags->wait, "Wait until it may stop; without --timeout, indefinitely")
       .Environment("")
@@ -234,33 +235,33 @@ void AddNodeVerbs(Verbs& verbs) {
             return admin::InvitationLifetime(InviteRequestOf(*flags)).status();
           })
       .String("--address", &flags->host,
-              "At the first invitation, the host name or IP address at which other machines reach "
-              "this one (default: that of the default route)")
+              "Host name or IP address at which other machines reach this one; only for the first "
+              "token (default: the address of the default route)")
       .Environment("")
       .Duration("--valid", &flags->valid, "Time until the token expires, at most 168h")
       .Environment("")
       .Footer(
-          "On a single-machine store, the first invitation enables mutual TLS and opens the "
+          "On a store of one machine, this enables mutual TLS and opens the "
           "cluster ports to the network, without downtime.\nExample: ballast machine add");
   const auto all = std::make_shared<bool>(false);
   verbs
       .Add("machine list", "List the machines, their state and their votes",
            [all](Command& command) { return RunNodeList(command, *all); })
-      .Bool("--all", all.get(), "Include removed nodes")
+      .Bool("--all", all.get(), "Include removed machines")
       .Environment("")
       .Footer("Example: ballast machine list");
   const auto what = std::make_shared<std::string>();
   verbs
       .Add("machine remove", "Move a machine's data and votes to the others, and lock it out",
            [what](Command& command) { return RunNodeRemove(command, *what); })
-      .Positional("NODE", what.get(), "Name or id, as shown by 'machine list'")
+      .Positional("MACHINE", what.get(), "Name or id, as shown by 'machine list'")
       .Bool("--force", &verbs.options.force,
             "Do not wait for its data to move, even if some is lost")
       .Environment("")
       .Bool("--no-wait", &verbs.options.no_wait, "Return at once; the removal continues")
       .Environment("")
       .Footer(
-          "The node may be running or dead. This cannot be undone.\nExample: ballast machine "
+          "The machine may be running or dead. This cannot be undone.\nExample: ballast machine "
           "remove storage2");
   AddMayStopVerb(verbs);
 }

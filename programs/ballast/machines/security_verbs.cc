@@ -427,8 +427,7 @@ void AddSecurityVerbs(Verbs& verbs) {
   const auto secure = std::make_shared<SecureOptions>();
   verbs
       .Add(
-          "secure",
-          "Convert an open cluster of an earlier release to mutual TLS, or rotate the keys",
+          "secure", "Rotate the store's keys, or turn on mutual TLS in an open cluster",
           [secure](Command& command) { return RunSecure(command, *secure); },
           [secure](const std::set<std::string>& given) { return CheckSecureFlags(*secure, given); })
       .NoEnvironment()

@@ -295,7 +295,7 @@ std::string StatusText(const ClusterStatus& status) {
 std::string ServersText(const ClusterStatus& status, bool with_removed) {
   Table table(
       {kRight, kLeft, kLeft, kLeft, kLeft, kLeft, kRight, kRight, kRight, kRight, kRight, kLeft});
-  table.Row({"NO", "SERVER", "ADDRESS", "ZONE", "STATE", "LIVENESS", "USED", "CAPACITY", "%",
+  table.Row({"NO", "DISK", "ADDRESS", "ZONE", "STATE", "LIVENESS", "USED", "CAPACITY", "%",
              "CHUNKS", "HEARD", "HEALTH"});
   const std::vector<ServerView> views = JoinServers(status, with_removed);
   std::map<std::string, int> name_uses;

@@ -44,7 +44,7 @@ absl::Status AttachKeyFile(const client::Command& command, const EncryptionFlags
   if (command.endpoint != nullptr && absl::StartsWith(command.endpoint->url, "http://") &&
       !client::IsLoopbackUrl(command.endpoint->url)) {
     return absl::FailedPreconditionError(
-        "a master key is not sent without TLS; use an https:// endpoint, or run this on a node");
+        "a master key is not sent without TLS; use an https:// endpoint, or run this on a machine");
   }
   const absl::StatusOr<std::string> content =
       ReadFile(PosixFileSystem(), *flags.key_file, kMasterKeyFileBytesMax);
@@ -127,7 +127,7 @@ void AddEncryptionVerbs(client::Verbs& verbs) {
     return flags->key_file == "" ? client::Misuse("--encryption-key-file must not be empty")
                                  : absl::OkStatus();
   };
-  verbs.Add("encryption", "Show and rotate the keys of SSE-S3, and encrypt existing objects");
+  verbs.Add("encryption", "Manage the keys of SSE-S3 and SSE-KMS, and encrypt existing objects");
   verbs
       .Add("encryption apply",
            "Encrypt the unencrypted objects of a bucket that has default encryption",
@@ -153,8 +153,8 @@ void AddEncryptionVerbs(client::Verbs& verbs) {
           "Add a key for new objects and wrap the key ring anew; objects are not rewritten",
           [flags](client::Command& command) { return RunEncryptionRotate(command, *flags); }, check)
       .String("--encryption-key-file", &flags->key_file,
-              "Key file whose first key wraps the ring from now on; it must also hold the present "
-              "master key, unless that is the sealing key")
+              "File with the new master key on its first line, and the current master key, if "
+              "there is one, below it")
       .NoEnvironment()
       .Bool("--to-sealing-key", &flags->to_sealing_key,
             "Move a ring from an earlier sealing key, which the file holds, to the present one")

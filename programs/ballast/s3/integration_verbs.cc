@@ -167,7 +167,8 @@ void AddIntegrationVerbs(client::Verbs& verbs) {
                                      with_flags(RunIntegrationAdd)),
                            *flags)
       .Bool("--skip-test", &flags->skip_test, "Do not test the connection")
-      .Bool("--force", &flags->force, "Change it even if objects or events need it as it is")
+      .Bool("--force", &flags->force,
+            "Change it even if objects or events depend on the old settings")
       .Footer(kIntegrationAddFooter);
   verbs.Add("integration list", "List the integrations with their health", RunIntegrationList)
       .Footer("Example: ballast integration list");
@@ -179,7 +180,8 @@ void AddIntegrationVerbs(client::Verbs& verbs) {
       .Add("integration remove", "Remove an integration that is not in use",
            with_flags(RunIntegrationRemove))
       .Positional("ENTRY", &flags->entry, kEntryHelp)
-      .Bool("--force", &flags->force, "Also if objects become unreadable or events are discarded")
+      .Bool("--force", &flags->force,
+            "Remove it even if objects become unreadable or events are discarded")
       .Environment("")
       .Footer("Example: ballast integration remove notify_kafka:events");
 }
@@ -299,8 +301,7 @@ void AddWebhookVerbs(client::Verbs& verbs) {
            [flags](client::Command& command) { return RunWebhookRemove(command, *flags); })
       .Positional("NAME", &flags->name,
                   "Its name, or kafka:ID or amqp:ID for the rules and backlog of a former broker")
-      .Bool("--force", &flags->force,
-            "Remove it even so, and discard its present and future events")
+      .Bool("--force", &flags->force, "Remove it although it is in use, and discard its events")
       .Environment("")
       .Footer("Example: ballast webhook remove indexer");
 }

@@ -232,10 +232,10 @@ void AddTraceVerb(client::Verbs& verbs) {
           [arguments, &cli = verbs.options](const std::set<std::string>&) {
             return CheckTrace(*arguments, cli);
           })
-      .Positionals(
-          "URL", &arguments->urls,
-          "S3 endpoints to follow (default: --endpoint, or --s3-port on every node of the cluster)",
-          /*required=*/false)
+      .Positionals("URL", &arguments->urls,
+                   "S3 endpoints to follow (default: --endpoint, or --s3-port on every machine of "
+                   "the cluster)",
+                   /*required=*/false)
       .String("--bucket", &arguments->bucket, "Only requests for this bucket")
       .Environment("")
       .String("--prefix", &arguments->prefix, "Only requests for keys with this prefix")
@@ -245,7 +245,7 @@ void AddTraceVerb(client::Verbs& verbs) {
       .Duration("--slower-than", &arguments->slower_than,
                 "Only requests that took at least this long")
       .Environment("")
-      .Uint("--s3-port", &arguments->s3_port, "HTTP port of the nodes, if no URL is given")
+      .Uint("--s3-port", &arguments->s3_port, "HTTP port of the machines, if no URL is given")
       .String("--access-key", &arguments->store.key_id,
               "Unrestricted key of the store's account (default: temporary credentials, obtained "
               "through --cluster)")

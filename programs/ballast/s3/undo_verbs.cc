@@ -233,13 +233,13 @@ void AddUndoVerbs(client::Verbs& verbs) {
           "bucket undo", "Show or set how long deleted and replaced objects can be restored",
           [flags](client::Command& command) { return RunBucketUndo(command, *flags); }, check)
       .Positional("BUCKET", &flags->target, "Bucket name")
-      .Positional(
-          "WINDOW", &flags->window,
-          "A duration such as 12h or 7d; 0 erases at once; default follows the setting grace",
-          false)
+      .Positional("WINDOW", &flags->window,
+                  "A duration such as 12h or 7d; 0 erases at once; default follows 'ballast "
+                  "settings --grace'",
+                  false)
       .Footer(
-          "A shorter window also erases what is kept now. Only the default window gives way when "
-          "space is needed.\n"
+          "A shorter window also applies to objects that are already deleted. When the disks fill "
+          "up, the default window ends early. A bucket's own window does not.\n"
           "Example: ballast bucket undo photos 7d");
   verbs
       .Add(
@@ -252,8 +252,8 @@ void AddUndoVerbs(client::Verbs& verbs) {
       .String("--bucket-id", &flags->bucket_id, bucket_id_help)
       .Environment("")
       .Footer(
-          "An id selects among the earlier contents of one key, so different keys can have the "
-          "same id.\nExample: ballast deleted photos/2026/ --since 10m");
+          "An id is unique only within one key.\nExample: ballast deleted photos/2026/ --since "
+          "10m");
   verbs
       .Add(
           "undelete", "Restore deleted objects, or a deleted bucket with its objects",

@@ -159,7 +159,7 @@ absl::Status NodeKeeper::Follow(const v1::Node& node) {
   if (node.address() != self_.address && !IsLocalMove(self_.address, node.address())) {
     RequestStop(kRestartExitCode);
     return absl::FailedPreconditionError(
-        absl::StrCat("the cluster now has this node at ", node.address(),
+        absl::StrCat("the cluster now has this machine at ", node.address(),
                      "; restarting to find out whether a clone runs there"));
   }
   if (IsLoopbackAddress(self_.address) && !IsLoopbackAddress(node.address())) {
@@ -217,10 +217,11 @@ grpc::ServerUnaryReactor* DrainService::DrainNode(grpc::CallbackServerContext* c
 
 absl::StatusOr<bool> DrainService::Poll(grpc::CallbackServerContext& context, uint32_t node_id) {
   const absl::MutexLock lock(&mu_);
-  if (target_.stop == nullptr) return absl::UnavailableError("the node is starting or stopping");
+  if (target_.stop == nullptr) return absl::UnavailableError("the machine is starting or stopping");
   RETURN_IF_ERROR(CheckClusterId(context, target_.cluster_id));
   if (node_id != target_.node_id) {
-    return absl::NotFoundError(absl::StrCat("this is node ", target_.node_id, ", not ", node_id));
+    return absl::NotFoundError(
+        absl::StrCat("this is machine ", target_.node_id, ", not ", node_id));
   }
   requested_ = true;
   return target_.stop->Poll();

@@ -276,7 +276,7 @@ absl::StatusOr<bool> MasterHost::MayDiscard(ShardctlClient& controller,
     return true;
   }
   return absl::FailedPreconditionError(
-      absl::StrCat("this node has metadata of group ", group,
+      absl::StrCat("this machine has metadata of group ", group,
                    ", which the shard controllers do not know; it is kept"));
 }
 

@@ -181,7 +181,7 @@ std::vector<SurvivorState::Need> SurvivorState::ListNeeds() {
   };
   return {
       {"the sealing keys", has_sealing_keys, refresh(SecurityPart::kSealingKeys)},
-      {"the node's credentials", has(SecurityPart::kCredentials),
+      {"the machine's credentials", has(SecurityPart::kCredentials),
        refresh(SecurityPart::kCredentials)},
       {"the node record", has(SecurityPart::kState), refresh(SecurityPart::kState)},
       {"the list of added disks", [this](const std::string& disk) { return HasAddedDisks(disk); },

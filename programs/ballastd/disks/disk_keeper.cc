@@ -41,7 +41,7 @@ void CollectNodeMetrics(const NodeStorage& storage, metrics::Samples& samples) {
                   disk.problem.empty(), {{"disk", PrintableText(disk.path)}});
     metadata_copies += disk.metadata == NodeDisk::Metadata::kCurrent;
   }
-  samples.Gauge("ballast_node_metadata_copies", "Disks of this node with current metadata.",
+  samples.Gauge("ballast_node_metadata_copies", "Disks of this machine with current metadata.",
                 metadata_copies);
 }
 

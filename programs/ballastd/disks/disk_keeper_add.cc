@@ -96,7 +96,7 @@ void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
     return;
   }
   lock.Release();
-  done(absl::UnavailableError("the node is starting or stopping"));
+  done(absl::UnavailableError("the machine is starting or stopping"));
 }
 
 // Also waits for the new servers to register, so that the operator's next command counts them.
@@ -501,10 +501,11 @@ grpc::ServerUnaryReactor* DiskService::AddDisk(grpc::CallbackServerContext* cont
                                                const v1::AddDiskRequest* request,
                                                v1::AddDiskResponse* response) {
   const std::string cluster_id = keeper_.cluster_id();
-  const absl::Status admitted = cluster_id.empty() ? absl::UnavailableError("the node is starting")
-                                                   : CheckClusterId(*context, cluster_id);
+  const absl::Status admitted = cluster_id.empty()
+                                    ? absl::UnavailableError("the machine is starting")
+                                    : CheckClusterId(*context, cluster_id);
   grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
-  UnaryAnswer answer(reactor, absl::UnavailableError("the node is stopping"));
+  UnaryAnswer answer(reactor, absl::UnavailableError("the machine is stopping"));
   if (!admitted.ok()) {
     answer.Finish(admitted);
     return reactor;

@@ -82,7 +82,7 @@ absl::Status EraseKeysOfRemovedNode(FileSystem& fs, const std::string& disk) {
 
 void LogCompleteRemoval() {
   LogWarning("ballastd.removal_complete",
-             {{"what", "the data of this node has moved to the others"}});
+             {{"what", "the data of this machine has moved to the others"}});
 }
 
 }  // namespace

@@ -136,7 +136,7 @@ absl::Status HoldKeeper::Begin(grpc::CallbackServerContext& context,
     return absl::InvalidArgumentError("the lease must be between 1s and 1h");
   }
   absl::MutexLock lock(&mu_);
-  if (cluster_id_.empty()) return absl::UnavailableError("the node is starting or stopping");
+  if (cluster_id_.empty()) return absl::UnavailableError("the machine is starting or stopping");
   RETURN_IF_ERROR(CheckClusterId(context, cluster_id_));
   if (holds_.size() >= kHoldsMax) {
     return absl::ResourceExhaustedError(absl::StrCat("there are ", kHoldsMax, " holds already"));

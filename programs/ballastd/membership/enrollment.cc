@@ -179,7 +179,7 @@ namespace {
 constexpr absl::Duration kListenForCalls = absl::Milliseconds(500);
 constexpr int kCallPollMs = 50;
 constexpr char kRejoinAdvice[] =
-    "; mount its disks, or run 'ballast machine add' on another node and start this one with "
+    "; mount its disks, or run 'ballast machine add' on another machine and start this one with "
     "--join. To create a separate store instead, ";
 
 // Empty if there is no state directory off the disks.
@@ -254,8 +254,8 @@ absl::Status CheckNotFormerMember(const std::vector<std::string>& disks,
   }
   if (!files.empty()) {
     return absl::FailedPreconditionError(
-        absl::StrCat("this machine was a node of a cluster, and its disks are empty", kRejoinAdvice,
-                     "delete", files));
+        absl::StrCat("this machine was a member of a cluster, and its disks are empty",
+                     kRejoinAdvice, "delete", files));
   }
   if ((!address.empty() && IsLoopbackAddress(address)) || !DefaultHost().ok()) {
     return absl::OkStatus();
@@ -263,9 +263,9 @@ absl::Status CheckNotFormerMember(const std::vector<std::string>& disks,
   const int port = address.empty() ? 7400 : PortOfAddress(address);
   const std::string caller = AwaitMemberCall(static_cast<uint16_t>(port));
   if (caller.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("this machine is a node of the cluster of ", caller, ", and its disks are empty",
-                   kRejoinAdvice, "remove it there first with 'ballast machine remove'"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this machine is a member of the cluster of ", caller, ", and its disks are empty",
+      kRejoinAdvice, "remove it there first with 'ballast machine remove'"));
 }
 
 }  // namespace ballast::standalone

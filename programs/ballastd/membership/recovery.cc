@@ -51,7 +51,7 @@ absl::StatusOr<RecoveryPlan> PlanRecoveryOfBoth(const RecoveryFacts& facts) {
   for (const v1::GetMembersResponse* const group : {&facts.controllers, &facts.masters}) {
     if (client::FindMember(*group, own_id) == nullptr) {
       return absl::FailedPreconditionError(
-          "--recover: this node holds no current metadata; recover from a voter or the learner");
+          "--recover: this machine holds no current metadata; recover from a voter or the learner");
     }
     needed = needed || !MajorityResponds(*group, own_id);
     for (const v1::GroupMember& member : group->members()) plan.evict.insert(member.node_id());
@@ -116,12 +116,12 @@ absl::Status CheckIssuerIsKnown(const security::StoredSecurity& stored,
     return absl::OkStatus();
   }
   return absl::FailedPreconditionError(
-      "--recover: this node's metadata is from before a rotation of the cluster's keys; recover "
+      "--recover: this machine's metadata is from before a rotation of the cluster's keys; recover "
       "from a voter or the learner, or restore a backup");
 }
 
 std::string NoteOn(const RecoveryPlan& plan, uint32_t group) {
-  return absl::StrCat("recovered: this node is the only voter of ",
+  return absl::StrCat("recovered: this machine is the only voter of ",
                       plan.controller ? "the shard controllers" : "",
                       plan.controller && plan.master ? " and of " : "",
                       plan.master ? absl::StrCat("group ", group) : "",
@@ -145,7 +145,7 @@ absl::StatusOr<std::string> MakeRecoveryCode(FileSystem& fs, const std::string& 
   }
   if (outage.empty()) {
     return absl::FailedPreconditionError(
-        "this node is not a member of a group that has lost its majority");
+        "this machine is not a member of a group that has lost its majority");
   }
   // The letter keeps YAML from reading it as a number.
   return "r" + absl::BytesToHexString(security::Sha256(outage).substr(0, kRecoveryCodeBytes));
@@ -165,7 +165,7 @@ bool CheckRecoveryCode(FileSystem& fs, const std::string& root, const std::strin
              {{"why", "no majority of the voters responds"},
               {"remedy",
                "start them; if they are lost for good, and you accept the loss of the "
-               "latest writes, restart this node with --recover-once " +
+               "latest writes, restart this machine with --recover-once " +
                    *code}});
   return false;
 }
@@ -220,7 +220,7 @@ absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
   return Recovery{
       .alone = true,
       .note =
-          "recovered: this node is the only voter, and a write now needs only one copy; add "
+          "recovered: this machine is the only voter, and a write now needs only one copy; add "
           "machines with 'ballast machine add', then run 'ballast settings --min-replicas 2'"};
 }
 

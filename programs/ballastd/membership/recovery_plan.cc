@@ -49,7 +49,7 @@ absl::Status CheckKnowsAllConfigurations(const RecoveryFacts& facts) {
   for (const OtherMaster& other : facts.others) {
     if (!several || other.config_version() <= known.version()) continue;
     return absl::FailedPreconditionError(absl::StrCat(
-        "--recover: this node knows the shards' owners up to configuration ", known.version(),
+        "--recover: this machine knows the shards' owners up to configuration ", known.version(),
         ", but group ", other.group_id(), " has applied ", other.config_version(),
         "; recover the shard controllers on another of their members, or restore a backup"));
   }
@@ -74,7 +74,8 @@ absl::StatusOr<RecoveryPlan> PlanRecovery(const RecoveryFacts& facts) {
   const uint32_t group = facts.masters.group_id();
   if (!facts.controllers_have_leader && client::FindMember(facts.controllers, own_id) == nullptr) {
     return absl::FailedPreconditionError(
-        "--recover: the shard controllers have no leader, and this node is not one of them; start "
+        "--recover: the shard controllers have no leader, and this machine is not one of them; "
+        "start "
         "them, or recover them first");
   }
   const auto runs = [&](uint32_t node_id) {
@@ -106,7 +107,8 @@ absl::StatusOr<RecoveryPlan> PlanRecovery(const RecoveryFacts& facts) {
                 HasLostMajority(facts.masters, can_vote);
   if (!plan.controller && !plan.master) {
     return absl::FailedPreconditionError(
-        "--recover: this node is not a member of a group that has lost its majority; start without "
+        "--recover: this machine is not a member of a group that has lost its majority; start "
+        "without "
         "it, and see 'ballast machine list' for the members of each group");
   }
   if (plan.controller) RETURN_IF_ERROR(CheckKnowsAllConfigurations(facts));

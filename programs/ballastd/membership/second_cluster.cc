@@ -117,7 +117,7 @@ absl::Status CheckForSecondCluster(const KnownNodes& known, TrustAgent& trust, b
     if (!stored.has_certificate()) continue;
     if (!TrustsAuthority(stored.credentials, fingerprint)) {
       return InvalidArgument(absl::StrCat("the cluster at ", leader,
-                                          " has other keys than this node, after a restore or a "
+                                          " has other keys than this machine, after a restore or a "
                                           "rotation; run 'ballast machine add' "
                                           "there and start this one with --join"));
     }

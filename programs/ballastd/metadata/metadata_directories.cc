@@ -111,7 +111,7 @@ absl::Status ExplainMissingMetadata(const Survey& survey, const absl::Status& fa
     return absl::FailedPreconditionError(absl::StrCat(
         *mirror::LossOf(failure), ". Mount or repair ", directory.place.path, " (",
         directory.problem.message(),
-        "). If it is lost for good, use 'ballast restore'; on a node of a cluster, put an empty "
+        "). If it is lost for good, use 'ballast restore'; on a machine of a cluster, put an empty "
         "directory in its place instead"));
   }
   return absl::OkStatus();

@@ -41,7 +41,7 @@ std::atomic<MetadataRepair*> running_repair{nullptr};
 
 [[noreturn]] void RestartToRepair(const absl::Status& damage) {
   LogError("ballastd.metadata_damaged",
-           {{"error", damage.message()}, {"action", "restarting to take another node's copy"}});
+           {{"error", damage.message()}, {"action", "restarting to take another machine's copy"}});
   RestartProcess();
 }
 
@@ -154,8 +154,9 @@ absl::Status MetadataRepair::CheckOthers(bool caught_up) const {
     }
     if (caught_up ? group.members().empty() || behind : margin <= 0) {
       return absl::UnavailableError(
-          "this node's metadata is damaged, and is replaced once the other voters have a majority "
-          "without it; start them, or if they cannot have one, use --recover on another node");
+          "this machine's metadata is damaged, and is replaced once the other voters have a "
+          "majority "
+          "without it; start them, or if they cannot have one, use --recover on another machine");
     }
   }
   return absl::OkStatus();
@@ -193,7 +194,7 @@ absl::Status MetadataRepair::ResetIfRequested() {
       stored.shard_count = cluster->shard_count();
       return absl::OkStatus();
     }
-    return absl::UnavailableError("no other node responds");
+    return absl::UnavailableError("no other machine responds");
   }));
   for (const std::string& disk : disks_) {
     if (IsExistingDisk(disk)) RETURN_IF_ERROR(SetAside(disk));
@@ -292,7 +293,7 @@ absl::Status MetadataRepair::Repair() {
     const bool controller = !table_damaged_ && member.value_or("").ends_with("/shardctl");
     RETURN_IF_ERROR(Download(controller ? "shardctl" : "master"));
   }
-  LogError("ballastd.metadata_damaged", {{"action", "restarting to take another node's copy"}});
+  LogError("ballastd.metadata_damaged", {{"action", "restarting to take another machine's copy"}});
   if (stop_.exchange(true)) return absl::OkStatus();
   if (!serving_) RestartProcess();
   RequestStop(kRestartExitCode);

@@ -39,7 +39,7 @@ absl::Status RequestRestart(const std::vector<std::string>& arguments, KeyWrappi
   if (const absl::Status valid = next.ok() ? wrapping.CheckStartWith(*next) : next.status();
       !valid.ok()) {
     return absl::FailedPreconditionError(
-        absl::StrCat("this node would not start again: ", valid.message()));
+        absl::StrCat("this machine would not start again: ", valid.message()));
   }
   if (dry_run || restart_requested.exchange(true)) return absl::OkStatus();
   LogWarning("ballastd.restart_requested");

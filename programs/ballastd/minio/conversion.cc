@@ -159,11 +159,11 @@ absl::Status MinioConversion::Prepare(bool peers, bool joins) {
     RETURN_IF_ERROR(CheckWrappingForMinioVault());
   if (!flags_.hosts.empty()) return TakeOverFromMinio();
   if (!peers) return Survey();
-  return absl::FailedPreconditionError(
-      absl::StrCat(source_.paths.front(),
-                   " holds MinIO data, which is not converted with --peers, because the other "
-                   "nodes would serve partial buckets. Start this node alone first, name the disks "
-                   "by MinIO's URLs instead, or pass --minio-data ignore"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      source_.paths.front(),
+      " holds MinIO data, which is not converted with --peers, because the other "
+      "machines would serve partial buckets. Start this machine alone first, name the disks "
+      "by MinIO's URLs instead, or pass --minio-data ignore"));
 }
 
 absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpoint) {
@@ -178,7 +178,7 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
   }
   if (!has_nested && !machines_.leads()) return absl::OkStatus();
   if (store.joined() && flags_.hosts.empty()) {
-    NoteUnusedData("was not converted on a node that joined a cluster");
+    NoteUnusedData("was not converted on a machine that joined a cluster");
     return absl::OkStatus();
   }
   RETURN_IF_ERROR(LoadRecord(client));

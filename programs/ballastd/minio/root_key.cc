@@ -84,7 +84,7 @@ class RootKeyAttempt {
     }
     if (!is_current) {
       return RootNotApplied(
-          "another node has set a different root user or password; give all nodes the same");
+          "another machine has set a different root user or password; give all machines the same");
     }
     return record_.Field(kRootChanging).empty() ? Keep() : Finish();
   }

@@ -39,7 +39,8 @@ namespace {
 constexpr absl::string_view kVaultChoicePrefix = "vault:";
 constexpr char kRotateAdvice[] =
     "the sealing key is now wrapped, but free disk blocks and old copies may hold it in clear. "
-    "Once every node wraps it, run 'ballast secure --rotate', and then replace the stored secrets, "
+    "Once every machine wraps it, run 'ballast secure --rotate', and then replace the stored "
+    "secrets, "
     "including the credentials for Vault";
 
 bool WantsVault(const std::string& choice) {
@@ -108,11 +109,11 @@ absl::Status AwaitVault(FileSystem& fs, const std::vector<std::string>& director
   s3::console::WaitingConsole console(options.console, options.s3);
   const bool has_ports = !options.conversion.prepares();
   // Before the first call, which may hang.
-  if (has_ports) endpoint.Show("this node waits for Vault; its log says why").IgnoreError();
+  if (has_ports) endpoint.Show("this machine waits for Vault; its log says why").IgnoreError();
   keys::VaultWrapping vault(options.conversion.vault);
   absl::Status status = AwaitCluster(
       [&](absl::string_view /*reason*/) {
-        if (has_ports) console.ShowSentence("This node waits for Vault; its log says why.");
+        if (has_ports) console.ShowSentence("This machine waits for Vault; its log says why.");
         client::RealPacer().Wait(absl::Milliseconds(500), nullptr);
       },
       [&] { return UnlockOnce(fs, directories, options.sealing_key_wrap, vault); });
@@ -256,7 +257,8 @@ absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& dir
   }
   if (!security::IsWrapping() && record.fields.contains(client::kWrappingWantedField)) {
     notes.emplace_back(
-        "this node lacks the store's wrapping key, which therefore does NOT protect the secrets on "
+        "this machine lacks the store's wrapping key, which therefore does NOT protect the secrets "
+        "on "
         "its disks; see --sealing-key-wrap");
   }
   return status;
@@ -269,12 +271,12 @@ KeyWrappingWatch::KeyWrappingWatch(const Options& options) {
   job_.Start({.name = "key_wrapping",
               .interval = interval,
               .first_delay = interval,
-              .remedy = "keep the node running until Vault opens its key files again"},
+              .remedy = "keep the machine running until Vault opens its key files again"},
              [this, needs] {
                JobResult result(periodic_.Run(needs));
                if (result.status.ok()) return result;
                result.status = absl::UnavailableError(absl::StrCat(
-                   "the node would not start again, because its key files need Vault: ",
+                   "the machine would not start again, because its key files need Vault: ",
                    result.status.message()));
                result.finding = v1::Finding::CODE_KEY_SERVICE_UNAVAILABLE;
                return result;

@@ -27,7 +27,7 @@ inline std::optional<NodeReport> ReportOf(const LostObjects& lost) {
                     .text = text,
                     .remedy =
                         "check the disk, and write these objects again or delete them; an "
-                        "earlier backup may have them (docs/operations/scale.md)"};
+                        "earlier backup may have them (docs/operations/disks.md#damaged-metadata)"};
 }
 
 }  // namespace ballast::master

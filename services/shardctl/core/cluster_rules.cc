@@ -273,7 +273,7 @@ absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id) {
   const ClusterRecord::Node* const node = NodeOfPrincipal(record, id);
   if (node != nullptr && node->state() == v1::NODE_STATE_ACTIVE) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "these are the credentials of a node; run 'ballast machine remove ", node->name(), "'"));
+        "these are the credentials of a machine; run 'ballast machine remove ", node->name(), "'"));
   }
   principal->set_revoked(true);
   return absl::OkStatus();
@@ -347,14 +347,14 @@ absl::StatusOr<ClusterRecord::Node*> UpdateNode(ClusterRecord& record,
   if (node == nullptr) {
     if (request.node_id() == 0 || request.address().empty() ||
         FindPrincipal(record, request.principal_id()) == nullptr) {
-      return absl::NotFoundError(absl::StrCat("there is no node ", request.node_id()));
+      return absl::NotFoundError(absl::StrCat("there is no machine ", request.node_id()));
     }
     RETURN_IF_ERROR(ValidateNodeName(request.name()));
     ASSIGN_OR_RETURN(node,
                      AddNode(record, request.node_id(), request.name(), request.principal_id()));
   }
   if (node->state() == v1::NODE_STATE_REMOVED) {
-    return absl::FailedPreconditionError(absl::StrCat("node ", node->name(), " was removed"));
+    return absl::FailedPreconditionError(absl::StrCat("machine ", node->name(), " was removed"));
   }
   if (!request.address().empty() && request.address() != node->address()) {
     RETURN_IF_ERROR(ValidateAddress(request.address()));
@@ -364,7 +364,7 @@ absl::StatusOr<ClusterRecord::Node*> UpdateNode(ClusterRecord& record,
       if (request.principal_id() != node->principal_id() || node->address().empty() ||
           node->state() != v1::NODE_STATE_ACTIVE) {
         return absl::FailedPreconditionError(
-            absl::StrCat(request.address(), " is the address of node ", other->name()));
+            absl::StrCat(request.address(), " is the address of machine ", other->name()));
       }
       other->set_address(node->address());
     }
@@ -397,7 +397,7 @@ absl::StatusOr<ClusterRecord::Node*> UpdateNode(ClusterRecord& record,
 absl::Status SetNodeState(ClusterRecord& record, const v1::SetNodeStateRequest& request) {
   ClusterRecord::Node* const node = FindNode(record, request.node_id());
   if (node == nullptr) {
-    return absl::NotFoundError(absl::StrCat("there is no node ", request.node_id()));
+    return absl::NotFoundError(absl::StrCat("there is no machine ", request.node_id()));
   }
   if (request.state() != v1::NODE_STATE_LEAVING && request.state() != v1::NODE_STATE_REMOVED) {
     return InvalidArgument("the state must be LEAVING or REMOVED");
@@ -408,7 +408,7 @@ absl::Status SetNodeState(ClusterRecord& record, const v1::SetNodeStateRequest& 
   };
   if (absl::c_none_of(record.nodes(), stays)) {
     return absl::FailedPreconditionError(
-        absl::StrCat(node->name(), " is the last node of the cluster"));
+        absl::StrCat(node->name(), " is the last machine of the cluster"));
   }
   node->set_state(request.state());
   node->set_forced(node->forced() || request.force());

@@ -205,7 +205,7 @@ absl::Status BeginRotation(ClusterRecord& record, const std::string& id) {
   }
   if (bytes > kClusterRecordBytesMax) {
     return absl::FailedPreconditionError(
-        "the record of nodes and credentials has no room for the servers' new keys");
+        "the record of machines and credentials has no room for the servers' new keys");
   }
   // Tokens name the old authority. The standing invitation names none.
   auto& invitations = *record.mutable_invitations();

@@ -54,7 +54,7 @@ class MayStopTest(MachinesCase):
         for key, data in OBJECTS.items():
             s3.put_object(Bucket=BUCKET, Key=key, Body=data)
         self.wait_for("the maintenance check passes", lambda: health(c, MAINTENANCE) == 200)
-        self.assert_one_line(a.run("ballast", "machine", "may-stop", "--wait", "z"), "there is no node 'z'")
+        self.assert_one_line(a.run("ballast", "machine", "may-stop", "--wait", "z"), "there is no machine 'z'")
 
     def test_2_replacing_disks_as_fast_as_the_gate_allows_loses_nothing(self):
         a, b, c = self.named("abc")

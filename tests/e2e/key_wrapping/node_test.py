@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""--sealing-key-wrap (docs/operations/key_wrapping.md)."""
+"""--sealing-key-wrap (docs/operations/security.md#protect-stolen-disks)."""
 
 import base64
 import shutil
@@ -27,7 +27,7 @@ class NodeTest(WrappingCase):
         self.assertIn("Vault, LDAP and brokers", self.call("ballast", "secure", "--rotate"))
         self.call("ballast", "backup", "d1/saved")
         second = self.sealing_key()
-        self.assertIn("wrapped key of a node", self.call("ballast", "--credentials", "d1/security", "ls", status=1))
+        self.assertIn("wrapped key of a machine", self.call("ballast", "--credentials", "d1/security", "ls", status=1))
         self.assertNotIn(FINDING, self.call("ballast", "status", "-v"))
         self.stop()
         self.assertNotEqual(first, second)

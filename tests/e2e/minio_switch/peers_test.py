@@ -39,7 +39,7 @@ class PeersTest(machines_case.MachinesCase):
         self.wait_for_voters(members)
         self.assertEqual(self.restart(b, NEW), [NEW, APPLICATION])
         self.assertEqual(self.restart(a, OLD), [NEW, APPLICATION])
-        self.assertIn("another node has set a different root user", a.greeting())
+        self.assertIn("another machine has set a different root user", a.greeting())
         self.assertEqual(self.restart(c, NEW), [NEW, APPLICATION])
         self.assertEqual(self.restart(c, OLD), [OLD, APPLICATION])
 

@@ -182,9 +182,8 @@ FlagSet& AddDestinationFlags(FlagSet& set, DestinationFlags& flags, bool is_new)
       .Uint("--check-requests", &flags.check.requests, "Requests of the check in each interval")
       .Bytes("--check-bytes", &flags.check.bytes, "Data that the check reads in each interval")
       .Bool("--allow-plaintext", &flags.allow_plaintext,
-            "Send encrypted objects and access keys over plain HTTP, and objects to another kind "
-            "of store that "
-            "cannot encrypt");
+            "Allow encrypted objects and access keys to be sent over plain HTTP. Also allow a "
+            "destination that cannot encrypt objects");
 }
 
 }  // namespace

@@ -478,7 +478,7 @@ void AddImportVerb(client::Verbs& verbs) {
   add_switch("--skip-damaged", options.skip_damaged,
              "Copy the newer versions of a key even if an older one cannot be read");
   add_switch("--allow-key-on-disks", arguments->allow_key_on_disks,
-             "With --from-disks and MINIO_KMS_SECRET_KEY: accept a destination whose own key is on "
+             "With --from-disks: import encrypted objects although this store keeps its own key on "
              "its disks");
   add_switch("--from-disks", arguments->from_disks, "Read the disks of a stopped MinIO");
   add_switch(

@@ -421,14 +421,15 @@ void AddReplicateVerbs(client::Verbs& verbs) {
           "Exits with 1 if keys are missing or differ, and were not repaired.\n"
           "Example: ballast replicate verify photos --repair");
   AddSelection(verbs.Add("replicate prune",
-                         "Delete at a Ballast copy, recoverably, what this store no longer has",
+                         "Delete objects at a Ballast destination that this store no longer has",
                          run(RunReplicatePrune)),
                *flags)
       .Bool("--dry-run", &flags->dry_run, "List the keys without deleting them")
       .Environment("")
       .Footer("Example: ballast replicate prune --dry-run");
   verbs
-      .Add("replicate forget", "At a copy: stop showing a source that no longer replicates here",
+      .Add("replicate forget",
+           "At a destination: stop showing a source that no longer replicates here",
            run(RunReplicateForget))
       .Positional("SOURCE", &flags->source, "Its name or cluster id")
       .Footer("Example: ballast replicate forget node1");

@@ -260,7 +260,7 @@ void AddRestoreCopyVerb(client::Verbs& verbs) {
       .Bool("--allow-incomplete", &options.allow_incomplete,
             "Restore the rest of an incomplete copy")
       .String("--generation", &arguments->generation,
-              "Take identities and settings from an earlier description")
+              "Restore earlier users and settings; --dry-run lists the generations")
       .Uint("--parallel", &options.parallel, "Keys to copy at a time")
       .Footer(
           "Run it again to resume.\n"

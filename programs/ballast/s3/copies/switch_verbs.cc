@@ -128,21 +128,21 @@ void AddSwitchVerbs(client::Verbs& verbs) {
     return FollowSwitch(command, request, *flags, kHere);
   };
   AddSwitchFlags(verbs.Add("replicate switch",
-                           "At the source: move the writes to the copy, losing none", over),
+                           "At the source: move the writes to the standby without loss", over),
                  *flags)
       .Footer(
           "If it is interrupted, run it again.\n"
           "Example: ballast replicate switch --key ID --secret-file FILE --url "
           "https://home.example.net");
-  verbs.Add("replicate takeover", "At the copy: replace a source that is lost", take_over)
+  verbs.Add("replicate takeover", "At the standby: replace a source that is lost", take_over)
       .Bool("--allow-incomplete", &flags->allow_incomplete,
-            "Also if the copy is not known to be complete")
+            "Continue although the standby may be incomplete")
       .Environment("")
       .Bool("--dry-run", &flags->dry_run, "Only check, and list the changes")
       .Environment("")
       .Footer("If it is interrupted, run it again.\nExample: ballast replicate takeover --dry-run");
   AddSwitchFlags(verbs.Add("replicate return",
-                           "At the original source: move the writes back from the copy", back),
+                           "At the original source: move the writes back from the standby", back),
                  *flags)
       .Footer(
           "If it is interrupted, run it again.\nExample: ballast replicate return --key ID "
@@ -180,7 +180,8 @@ absl::Status RunDemote(client::Command& command) {
 void AddStandbyVerbs(client::Verbs& verbs) {
   const auto dry_run = std::make_shared<bool>(false);
   verbs
-      .Add("replicate promote", "At a copy: put the source's keys and bucket settings in force",
+      .Add("replicate promote",
+           "At a standby: activate the source's access keys and bucket settings",
            [dry_run](client::Command& command) { return RunPromote(command, *dry_run); })
       .Bool("--dry-run", dry_run.get(), "Only list the changes")
       .Environment("")

@@ -136,7 +136,7 @@ FlagSet& AddChanges(client::Verbs& verbs, const std::string& noun,
   }
   return verbs
       .Add(
-          noun + " set", absl::StrCat("Change a ", noun, "; what no flag names stays as it is"),
+          noun + " set", absl::StrCat("Change a ", noun, "; omitted settings do not change"),
           [flags, run](client::Command& command) { return run(command, *flags, Request()); },
           [flags](const std::set<std::string>& given) { return CheckChangeFlags(*flags, given); })
       .Positional(placeholder, &flags->target, about);

@@ -353,11 +353,13 @@ std::optional<RepairQueue::Verdict> RepairLoop::HoldFragment(const ChunkStatus& 
   if (chunk.present() > 0 || chunk.Count(awaited) == 0 || chunk.copies_at_hand() <= 1) {
     return std::nullopt;
   }
-  return Block(
-      chunk.handle,
-      absl::UnavailableError("the stripe can lose another fragment, so a silent server gets "
-                             "some minutes to return ('ballast repair all' ends that)"),
-      absl::ZeroDuration());
+  const absl::Duration hold =
+      leader_.fleet.liveness.limits().interval * limits_.rebuild_hold_intervals;
+  return Block(chunk.handle,
+               absl::UnavailableError(
+                   absl::StrCat("repair waits up to ", absl::FormatDuration(hold),
+                                " for a disk to return; 'ballast repair all' starts it now")),
+               absl::ZeroDuration());
 }
 
 RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) {

@@ -43,7 +43,8 @@ void SetUnreadableHandler(void (*handler)(const absl::Status&)) { unreadable_han
 
 void CheckReadable(const absl::Status& status) {
   if (absl::IsDataLoss(status) && unreadable_handler != nullptr) unreadable_handler(status);
-  CHECK(status.ok()) << " " << status.message() << "; see docs/operations/scale.md, 'Damage'";
+  CHECK(status.ok()) << " " << status.message()
+                     << "; see docs/operations/disks.md#damaged-metadata";
 }
 
 absl::StatusOr<std::shared_ptr<ObjectDatabase>> ObjectDatabase::Open(
