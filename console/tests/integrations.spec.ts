@@ -27,7 +27,7 @@ async function act(page: Page, row: string, name: string) {
   await page.getByRole("menuitem", { name }).click();
 }
 
-test("a directory is added, and its user logs in and creates a key", async ({
+test("a directory is added, and its user logs in and creates a key @full", async ({
   page,
   open,
   startStore,
@@ -206,7 +206,7 @@ for (const { server, label, type, fields } of BROKERS) {
   });
 }
 
-test("editing an event rule keeps what the form does not offer", async ({ page, api, store, open }) => {
+test("editing an event rule keeps what the form does not offer @full", async ({ page, api, store, open }) => {
   await store.ballast("webhook", "add", "indexer", `${store.s3Url}/receiver`);
   await api.s3("PUT", "/evented");
   const stored = "<Id>own</Id><Queue>arn:minio:sqs::indexer:webhook</Queue><Event>s3:ObjectCreated:Copy</Event>";

@@ -37,7 +37,7 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
   }).toPass({ intervals: [0] });
 });
 
-test("the overview says what is stored, and where the space went", async ({ page, request, startStore, open }) => {
+test("the overview says what is stored, and where the space went @full", async ({ page, request, startStore, open }) => {
   const store = await startStore({ disks: ["a"] });
   const api = await Api.login(request, store, rootKey);
   for (const bucket of ["few", "many"]) await api.s3("PUT", `/${bucket}`);
@@ -151,7 +151,7 @@ test("every page says that the cluster waits for a majority, until it has one @f
   await expect(alert).toBeHidden();
 });
 
-test("a finding shows its remedy and links to its subject", async ({ page, open }) => {
+test("a finding shows its remedy and links to its subject @full", async ({ page, open }) => {
   await editResponses(page, "GetStatus", (status) => {
     Object.assign(status.redundancy ?? {}, { objects_unavailable: 5 });
     status.findings = [

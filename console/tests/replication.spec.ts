@@ -5,7 +5,7 @@ import { Api } from "./support/api";
 import { expect, test } from "./support/fixtures";
 import { rootKey } from "./support/store";
 
-test("buckets are copied to another store, and what fails is named", async ({
+test("buckets are copied to another store, and what fails is named @full", async ({
   page,
   open,
   request,

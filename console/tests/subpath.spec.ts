@@ -8,7 +8,7 @@ import { rootKey } from "./support/store";
 
 const PREFIX = "/tools/ballast";
 
-test("the console works under a path that a proxy removes", async ({ page, store }) => {
+test("the console works under a path that a proxy removes @full", async ({ page, store }) => {
   const outside: string[] = [];
   const proxy = createServer((incoming, response) => {
     const { url = "", method, headers } = incoming;

@@ -61,7 +61,7 @@ test("a new user gets a bucket and a key, whose secret is shown once", async ({ 
   expect(JSON.stringify(await store.ballast("user", "list"))).not.toContain('"uma"');
 });
 
-test("a user's policy is validated and saved, and the explainer names its statement", async ({
+test("a user's policy is validated and saved, and the explainer names its statement @full", async ({
   page,
   open,
   api,

@@ -124,7 +124,7 @@ test("a named policy reaches a user through a group, until either is disabled", 
   await expect(link).toBeHidden();
 });
 
-test("a user manages their own keys, and renaming one keeps its policy", async ({ page, open, store }) => {
+test("a user manages their own keys, and renaming one keeps its policy @full", async ({ page, open, store }) => {
   await createUser(store, "olive", { policies: ["readwrite"], manage_keys: true });
   await createUser(store, "ned");
   await open("/buckets", { key: keyOf("olive") });
@@ -161,7 +161,7 @@ test("a user manages their own keys, and renaming one keeps its policy", async (
   await expect(page.getByRole("link", { name: "My keys" })).toHaveCount(0);
 });
 
-test("disabling a key lists the keys that it created, and ends them and its login", async ({
+test("disabling a key lists the keys that it created, and ends them and its login @full", async ({
   page,
   open,
   request,

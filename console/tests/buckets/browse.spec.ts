@@ -39,7 +39,7 @@ test("a bucket is created by keyboard, and can be deleted only once it is empty"
   expect(await read(api, "/")).not.toContain("<Name>created<");
 });
 
-test("a page takes one listing request, and a directory is searched and deleted", async ({ page, open, api }) => {
+test("a page takes one listing request, and a directory is searched and deleted @full", async ({ page, open, api }) => {
   const names = Array.from({ length: 105 }, (_, index) => `day-${String(index).padStart(3, "0")}`);
   await fillBucket(api, "paged", [...names.map((name) => `logs/${name}`), "logs2", "other"]);
   await open("/buckets/paged");

@@ -7,7 +7,7 @@ const VERSIONED = { "x-amz-bucket-object-lock-enabled": "true" };
 
 test.use({ viewport: { width: 375, height: 800 }, timezoneId: "Asia/Tokyo" });
 
-test("delete markers and undo entries are one list, which fits a phone", async ({ page, open, api }) => {
+test("delete markers and undo entries are one list, which fits a phone @full", async ({ page, open, api }) => {
   await fillBucket(api, "bin", ["d/marked", "d/present", "outside"], VERSIONED);
   const version = (await api.s3("PUT", "/bin/d/erased", "erased")).headers()["x-amz-version-id"];
   for (const key of [`d/erased?versionId=${version}`, "d/marked", "outside"]) await api.s3("DELETE", `/bin/${key}`);

@@ -5,7 +5,7 @@ import { button, dialog, download, fillBucket, panel, read, row, rows, storedKey
 
 const VERSIONED = { "x-amz-bucket-object-lock-enabled": "true" };
 
-test("a snapshot is created, browsed, listed, rewound to and removed", async ({ page, open, api }) => {
+test("a snapshot is created, browsed, listed, rewound to and removed @full", async ({ page, open, api }) => {
   await fillBucket(api, "snapped", ["kept", "docs/changed"], VERSIONED);
   await open("/buckets/snapped/deleted");
   await button(page, "Create snapshot").click();

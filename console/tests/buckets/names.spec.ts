@@ -17,7 +17,7 @@ const KEYS: [key: string, ...shown: string[]][] = [
   ["marker/", "marker/", "(directory marker)"],
 ];
 
-test("unusual names are browsed, downloaded and deleted as they are", async ({ page, open, api }) => {
+test("unusual names are browsed, downloaded and deleted as they are @full", async ({ page, open, api }) => {
   // These would be hit by a request that trims, decodes or normalizes a key.
   const bystanders = ["spaces", "two\nlines\u0001", "rooted"];
   await fillBucket(api, "names", [...KEYS.map(([key]) => key), ...bystanders]);

@@ -62,7 +62,7 @@ test("quota, versioning, lock, tags and policy are saved, and errors are shown",
   await expect(panel(page, "Bucket policy")).toContainText("Replace the example's placeholder");
 });
 
-test("a stale policy is refused, and publishing a prefix keeps a Deny", async ({ page, open, api }) => {
+test("a stale policy is refused, and publishing a prefix keeps a Deny @full", async ({ page, open, api }) => {
   const statement = (Effect: string, keys: string) => ({
     Effect,
     Principal: "*",
@@ -97,7 +97,7 @@ test("a stale policy is refused, and publishing a prefix keeps a Deny", async ({
   ]);
 });
 
-test("editing lifecycle rules keeps unknown elements, and never overwrites others' changes", async ({
+test("editing lifecycle rules keeps unknown elements, and never overwrites others' changes @full", async ({
   page,
   open,
   api,

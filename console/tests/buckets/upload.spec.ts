@@ -60,7 +60,7 @@ test("files and directories are uploaded by buttons and by drag and drop", async
   expect([await stored.text(), stored.headers()["x-ballast-content-type"]]).toEqual(["b", "text/plain"]);
 });
 
-test("a failed multipart upload resumes with the missing part, and continues on other pages", async ({
+test("a failed multipart upload resumes with the missing part, and continues on other pages @full", async ({
   page,
   open,
   api,
@@ -93,7 +93,7 @@ test("a failed multipart upload resumes with the missing part, and continues on 
   await expect(uploads.getByRole("status")).toHaveText("Uploaded 1 file");
 });
 
-test("uploads that outlast their session are counted, and continue after the next login", async ({
+test("uploads that outlast their session are counted, and continue after the next login @full", async ({
   page,
   open,
   api,

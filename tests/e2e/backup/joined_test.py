@@ -61,6 +61,7 @@ class OtherMachinesCase(MachinesCase):
             self.assertIn(text, machine.log().splitlines()[-1])
 
 
+@full_only
 class OtherMachinesTest(OtherMachinesCase):
 
     def test_1_the_restored_node_does_not_start_beside_the_others(self):
@@ -144,7 +145,7 @@ class LaterMachinesTest(OtherMachinesCase):
         self.assertIn("has a new certificate authority", self.restore(a))
         a.start("--degraded")
         credentials = contents(b.disks[0] / "security")
-        self.assert_exits([b, c], 2, "has other keys than this node")
+        self.assert_exits([b, c], 2, "has other keys than this machine")
         self.assertEqual(contents(b.disks[0] / "security"), credentials)
         for machine in (b, c):
             machine.start("--join", a.invite())

@@ -144,6 +144,7 @@ class ClosedTest(MachinesCase):
         a.output("ballast", "credentials", "--out", "app")
         self.assertEqual(a.output("ballast", "--credentials", "app", "get", f"{BUCKET}/{SECRET}", "-"), SECRET)
 
+    @full_only
     def test_the_separate_programs_on_several_machines(self):
         a, b, c, d = (self.machine(name) for name in "abcd")
         start_separate_programs([a, b, c])
@@ -172,6 +173,7 @@ class ClosedTest(MachinesCase):
         self.assertGreaterEqual(kinds["rpc"], 2)
         gateway.communicate()
 
+    @full_only
     def test_the_compose_file_needs_no_setup(self):
         services = yaml.safe_load((TOP / "docker-compose.yml").read_text())["services"]
         entry, shared = TOP / "docker/entrypoint.sh", self.scratch / "credentials"

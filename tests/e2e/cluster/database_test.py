@@ -4,6 +4,7 @@
 import os
 
 import machines_case
+from cluster_case import full_only
 from machine_faults import damage_files
 from machines_case import FOUNDER, MachinesCase
 
@@ -58,6 +59,7 @@ class DatabaseTest(MachinesCase):
         for machine in machines:
             self.assertIsNone(machine.processes["ballastd"].poll(), machine)
 
+    @full_only
     def test_3_a_damaged_snapshot_is_replaced_while_another_machine_is_down(self):
         a, b, c = self.named("abc")
         for machine in (a, b, c):

@@ -142,6 +142,7 @@ class PeersTest(ErasureCase):
         self.assert_readable(b)
 
 
+@full_only
 class InvitationTest(ErasureCase):
 
     def test_the_stripes_of_one_machine_come_to_survive_its_loss(self) -> None:

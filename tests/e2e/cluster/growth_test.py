@@ -159,6 +159,7 @@ class GrowthTest(MachinesCase):
         self.wait_for_voters(members)
         self.wait_for_redundancy(members[0])
 
+    @full_only
     def test_9_the_leader_of_three_leaves_once_fewer_copies_are_wanted_and_nothing_was_lost(self):
         members = self.survivors
         leader = self.machines[members[0].leader("controller")]

@@ -77,6 +77,7 @@ class RecoveryTest(MachinesCase):
         self.wait_for_voters([b, c, a])
         self.wait_for_redundancy(b)
 
+    @full_only
     def test_5_the_leader_of_three_recovers_when_the_others_are_lost(self):
         survivor = self.machines[self.machines["b"].leader()]
         self.load.finish()

@@ -5,6 +5,7 @@ import datetime
 import subprocess
 
 import machines_case
+from cluster_case import full_only
 from machines import leave_open, run_separate_programs, start_s3gateway, start_separate_programs
 from machines_case import FOUNDER, MachinesCase
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
@@ -33,6 +34,7 @@ def move_as_an_earlier_release(machine):
     leave_open(machine)
 
 
+@full_only
 class SeparateProgramsTest(MachinesCase):
 
     def test_1_an_open_cluster_serves_anyone_and_fails_the_check(self):

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import yaml
 
-from cluster_case import BINARIES, TOP, poll_until
+from cluster_case import BINARIES, TOP, full_only, poll_until
 
 PORTS = {"shardctl": 7400, "master": 7500, "chunkserver": 7600}
 
@@ -122,6 +122,7 @@ class ReplicatedTest(unittest.TestCase):
                 self.assertIn("entrypoint: formatted", (self.scratch / f"{name}.log").read_text())
         self.assertEqual(self.ballast("get", "kept", "-").stdout, data)
 
+    @full_only
     def test_a_master_is_not_formatted_anew_while_nobody_else_leads(self):
         lost = ("master-a", "master-b")
         folders = {name: self.scratch / f"{name}.kept" for name in lost}

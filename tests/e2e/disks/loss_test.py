@@ -37,6 +37,7 @@ class LossTest(DiskCase):
             self.assert_files(self.client)
             self.await_healthy()
 
+    @full_only
     def test_four_disks_survive_two_losses_after_the_first_was_replaced(self):
         disks = self.create(self.paths(4))
         self.stop()
@@ -114,6 +115,7 @@ class LossTest(DiskCase):
             self.assertEqual(self.get(disk.name), b"value")
             self.stop()
 
+    @full_only
     def test_a_flipped_bit_in_every_metadata_file_is_repaired_and_logged(self):
         disks = self.create(self.paths(2))
         self.stop()

@@ -118,6 +118,7 @@ class SurvivorTest(DiskCase):
         (self.second / "filler").unlink()
         self.assert_second_survives()
 
+    @full_only
     def test_a_rotation_waits_for_a_disk_that_has_the_metadata_and_cannot_store_keys(self):
         self.call("ballast", "secure")
         key = cluster_keys.sealing_key(self.first / "security")
@@ -145,6 +146,7 @@ class SurvivorTest(DiskCase):
         self.assertEqual((self.second / "added-disks").read_text(), added)
         self.assert_second_survives()
 
+    @full_only
     def test_disks_that_were_absent_or_failed_at_the_start_return_by_themselves(self):
         added, ssd = self.new_disk(self.scratch / "added"), self.new_disk(self.scratch / "ssd")
         failed = self.new_disk(self.scratch / "failed")

@@ -6,6 +6,7 @@ import re
 
 import firewall
 import machines_case
+from cluster_case import full_only
 from console_case import Page, fetch
 from machines_case import MachinesCase
 from s3_load import ACCESS_KEY, SECRET_KEY
@@ -99,6 +100,7 @@ class ClusterTest(MachinesCase):
         self.serve(*machines)
         return machines
 
+    @full_only
     def test_5_all_machines_exchange_their_addresses(self):
         a, b, c = self.named("abc")
         machines = self.move({"a": b.host, "b": c.host, "c": a.host}, with_peers=True)
@@ -109,6 +111,7 @@ class ClusterTest(MachinesCase):
         self.wait_for_redundancy(a)
         self.load.finish()
 
+    @full_only
     def test_6_two_machines_exchange_their_addresses_while_the_third_is_off(self):
         a, b, c = self.named("abc")
         self.kill(a, b, c)

@@ -6,7 +6,7 @@ import subprocess
 import threading
 import unittest
 
-from cluster_case import ClusterCase, poll_until, scaled
+from cluster_case import ClusterCase, full_only, poll_until, scaled
 
 MIB = 1 << 20
 PAUSE_SECONDS = scaled(0.5, 0)
@@ -92,6 +92,7 @@ class GroupsTest(ClusterCase):
         for name in self.cluster.names("master"):
             self.assertNotIn("to=dead", self.cluster.log(name), "no chunk server was away")
 
+    @full_only
     def test_a_leading_master_that_stops_or_freezes(self):
         self.torment(self.cluster.stop_process, self.cluster.pause_process)
 
@@ -149,6 +150,7 @@ class GroupsTest(ClusterCase):
         self.assertEqual(self.get("all"), b"here")
 
 
+@full_only
 class GrowthTest(ClusterCase):
     SERVERS = 3
 

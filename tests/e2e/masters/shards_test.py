@@ -139,6 +139,7 @@ class ShardCyclesTest(ClusterCase):
         self.assert_stored({**objects, **clients.last})
 
 
+@full_only
 class CancelTest(ClusterCase):
     SERVERS = 3
     SHARDS = 8

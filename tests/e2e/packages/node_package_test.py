@@ -84,6 +84,7 @@ class InstalledTest(unittest.TestCase):
     def test_it_has_the_version_of_the_programs(self):
         self.assertIn(f"project(ballast VERSION {MANIFEST['version']} ", (TOP / "CMakeLists.txt").read_text())
 
+    @full_only
     def test_a_typescript_program_compiles(self):
         output(TOP / "node_modules/.bin/tsc", "--strict", "--noEmit", "--module", "node16", "--target", "es2022",
                "consumer.mts", cwd=consumer("tarball"))
@@ -94,6 +95,7 @@ class InstalledTest(unittest.TestCase):
     def test_behind_a_proxy(self):
         node("tarball", "proxies.mjs")
 
+    @full_only
     def test_calls_are_repeated_only_where_that_is_safe(self):
         node("tarball", "faults.mjs")
 
@@ -120,6 +122,7 @@ class SecuredClusterTest(PackageCase):
         with encrypted_bucket(self, self.machines["b"]) as environment:
             node("tarball", "buckets.mjs", **self.environment(self.machines["b"]), **environment)
 
+    @full_only
     def test_3_transfers_survive_the_kill_of_their_machine(self):
         for origin in scaled(("git",), ORIGINS):  # the next case uses the tarball
             self.wait_for_voters(self.named("abc"))

@@ -132,6 +132,7 @@ class SecuredClusterTest(PackageCase):
         with encrypted_bucket(self, self.machines["b"]) as environment:
             self.run_at(self.machines["b"], "wheel", "buckets", **environment)
 
+    @full_only
     def test_3_from_a_wheel_the_leader_is_killed(self):
         self.fail_during_transfers(self.machines[self.machines["a"].leader()], "wheel", signal.SIGKILL)
 
@@ -144,6 +145,7 @@ class SecuredClusterTest(PackageCase):
         self.fail_during_transfers(self.machines["c"], "git", signal.SIGSTOP)
 
 
+@full_only
 class MigrationTest(ClusterCase):
     SERVERS = 3
     SHARDS = scaled(4, 16)

@@ -7,7 +7,7 @@ import threading
 import unittest
 
 from any_destination import Faults
-from cluster_case import poll_until
+from cluster_case import full_only, poll_until
 from raw_client import RawClient
 from replication_case import ReplicationCase
 from s3_errors import error_code
@@ -63,6 +63,7 @@ class FaultsTest(Faults, ReplicationCase):
         self.put(key)
         poll_until(lambda: self.state(key) == "COMPLETED", 20, f"{key} arrives")
 
+    @full_only
     def test_many_keys_that_get_500_are_reported_and_delay_no_other(self):
         attempts = collections.Counter()
 
@@ -79,6 +80,7 @@ class FaultsTest(Faults, ReplicationCase):
         self.assertLess(min(attempts.values()), 5, "each key has paused the bucket")
         self.deliver("good")
 
+    @full_only
     def test_retries_that_hang_delay_no_other_key(self):
         hangs, hanging, released = threading.Event(), set(), threading.Event()
         self.addCleanup(released.set)
@@ -119,6 +121,7 @@ class FaultsTest(Faults, ReplicationCase):
             self.deliver(f"good{number}")
         self.assertLess(len(attempts), 12)
 
+    @full_only
     def test_a_standby_that_hangs_delays_no_settings_for_another(self):
         source, other = self.new_store(self.COPY, "whole"), self.new_store(self.COPY, "other")
         self.addCleanup(source.kill)

@@ -96,6 +96,7 @@ class RecoveryTest(WholeStoreCase):
         self.connect(self.home, closed)
         poll_until(lambda: lack in closed.run("status"), 20, "the copy reports it", pause_seconds=1)
 
+    @full_only
     def test_switching_over_and_back(self):
         home, copy = self.home, self.copy
         for name, arguments in SETTINGS.items():

@@ -6,7 +6,7 @@ import unittest
 
 from botocore.exceptions import ClientError
 
-from cluster_case import poll_until, scaled
+from cluster_case import full_only, poll_until, scaled
 from machine_faults import leave_free
 from store_case import http_status
 from status_case import BALLASTD, MIB, SECONDS, StatusCase
@@ -36,10 +36,12 @@ class FullDisksTest(StatusCase):
     def test_an_emptied_store_takes_the_next_write(self):
         self.fill_empty_and_refill(self.mount("d1"), self.mount("d2"))
 
+    @full_only
     def test_an_emptied_store_on_one_device_takes_the_next_write(self):
         device = self.mount("device", 192)
         self.fill_empty_and_refill(device / "d1", device / "d2")
 
+    @full_only
     def test_a_disk_full_of_packed_objects_takes_writes_after_half_are_deleted(self):
         s3 = self.serve(self.mount("d1", 96))
         s3.create_bucket(Bucket="files")
@@ -62,6 +64,7 @@ class FullDisksTest(StatusCase):
         self.ballast("rm", "first")
         self.ballast("put", "data", "second")
 
+    @full_only
     def test_a_half_full_disk_is_not_full_after_a_restart(self):
         disk = self.mount("d1", 256)
         s3 = self.serve(disk)

@@ -95,6 +95,7 @@ class ClientsTest(S3Case):
         self.assert_same_folder("back")
         self.run_client("rclone", "purge", "store:rclone")
 
+    @full_only
     @unittest.skipUnless(shutil.which("s3cmd"), "s3cmd is not installed")
     def test_s3cmd(self):
         host = self.s3["endpoint_url"].removeprefix("http://")
@@ -157,12 +158,14 @@ class ClientsTest(S3Case):
 
     @unittest.skipUnless(shutil.which("node") and NODE_CLIENTS.exists(),
                          "no Node, or not the packages of s3_clients.package.json")
+    @full_only
     def test_clients_for_node(self):
         self.environment["NODE_PATH"] = str(NODE_CLIENTS)
         for client in ("aws-sdk", "minio"):
             with self.subTest(client=client):
                 self.run_client("node", TOP / "tests/e2e/tools/s3_clients.js", client, self.s3["endpoint_url"], "data")
 
+    @full_only
     @unittest.skipUnless(REGISTRY, "docker-registry is not there")
     def test_docker_registry(self):
         self.client.create_bucket(Bucket="registry")

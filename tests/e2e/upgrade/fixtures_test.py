@@ -138,6 +138,7 @@ class FixturesTest(unittest.TestCase):
             grants = s3.get_object_acl(Bucket=BUCKET, Key=key)["Grants"]
             self.assertEqual([grant["Permission"] for grant in grants], ["FULL_CONTROL"])
 
+    @full_only
     def test_level2_secured(self):
         store = self.check("level2-secured", member_format=4)
         self.assertEqual([node["state"] for node in store.query("machine", "list", "--all")["nodes"]],
@@ -152,11 +153,13 @@ class FixturesTest(unittest.TestCase):
         for name in level3_records.NAMES:
             level3_records.check(self, store, name)
 
+    @full_only
     def test_level4_versions(self):
         store = self.check("level4-versions")
         for name in level3_records.NAMES:
             level3_records.check(self, store, name)
 
+    @full_only
     def test_old_tables_are_rewritten_so_that_damage_spares_the_buckets(self):
         store = self.new_store()
         store.unpack("level4-versions")
@@ -190,6 +193,7 @@ class FixturesTest(unittest.TestCase):
         for name in level5_records.NAMES:
             level5_records.check_content(self, store, name)
 
+    @full_only
     def test_level6_events(self):
         level6_records.check(self, self.check("level6-events"))
 
@@ -199,6 +203,7 @@ class FixturesTest(unittest.TestCase):
         for name in level7_records.NAMES:
             level7_records.check(self, store, name)
 
+    @full_only
     def test_level7ids_imports(self):
         store = self.check("level7ids-imports")
         for name in level7_records.NAMES:
@@ -209,6 +214,7 @@ class FixturesTest(unittest.TestCase):
     def test_level8_labels(self):
         level8_records.check(self, self.check("level8-labels"))
 
+    @full_only
     def test_level8_labels_lead_an_earlier_backup_to_converted_chunks(self):
         store = self.new_store()
         store.unpack("level8-labels")  # not started first, since a parity check would store the labels anew
@@ -220,20 +226,25 @@ class FixturesTest(unittest.TestCase):
     def test_level8_index(self) -> None:
         index_records.check(self, self.check("level8-index"))
 
+    @full_only
     def test_level8_index_starts_from_its_index_and_markers(self) -> None:
         index_records.check_start(self, self.new_store(), "level8-index", from_index=True)
 
+    @full_only
     def test_level8_index_lists_the_same_chunks_after_a_scan(self) -> None:
         index_records.check_start(self, self.new_store(), "level8-index", from_index=False)
 
+    @full_only
     def test_level9_history(self) -> None:
         store = self.check("level9-history")
         for name in level9_records.NAMES:
             level9_records.check(self, store, name)
 
+    @full_only
     def test_level9_copies(self) -> None:
         level9_records.check_copies(self, self.check("level9-copies"))
 
+    @full_only
     def test_level10_rotation(self) -> None:
         store = self.check("level10-rotation")
         self.assertIn("step 2 of 5", store.ballast("status", "-v").stdout)
@@ -251,20 +262,24 @@ class FixturesTest(unittest.TestCase):
         self.assertEqual(s3.get_object(Bucket="empty", Key="encrypted")["Body"].read(), b"secret")
         self.assertNotIn("sealing-key export", store.ballast("status", "-v").stdout)
 
+    @full_only
     def test_level10_records(self) -> None:
         store = self.check("level10-records")
         large_records.check(self, store)
         large_records.check_lost(self, store)
 
+    @full_only
     def test_level11_records(self) -> None:
         store = self.check("level11-records")
         large_records.check(self, store)
         self.assertNotIn("big", large_records.restore(store))
         large_records.check(self, store)
 
+    @full_only
     def test_level12_queues(self) -> None:
         level12_records.check(self, self.check("level12-queues"))
 
+    @full_only
     def test_level13_rules(self) -> None:
         store = self.check("level13-rules")
         for name in level3_records.NAMES:
@@ -281,6 +296,7 @@ class FixturesTest(unittest.TestCase):
     def test_level13_bundles(self) -> None:
         bundle_records.check(self, self.check("level13-bundles"))
 
+    @full_only
     def test_level13_minio(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, minio_records.KMS))
         store = self.check("level13-minio")
@@ -293,9 +309,11 @@ class FixturesTest(unittest.TestCase):
         large_records.restore(store)
         minio_records.check(self, store, minio_records.NAMES[0])
 
+    @full_only
     def test_level13_switches(self) -> None:
         copy_records.check(self, self.check("level13-switches"))
 
+    @full_only
     def test_level13_held(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, minio_records.KMS))
         held_records.check(self, self.check("level13-held"))
@@ -313,9 +331,11 @@ class FixturesTest(unittest.TestCase):
     def test_a_backup_from_before_the_bundles_survives_two_lost_disks(self) -> None:
         self.restore_bundles(bundle_records.BACKUPS[0])
 
+    @full_only
     def test_a_backup_with_other_bundles_survives_two_lost_disks(self) -> None:
         self.restore_bundles(bundle_records.BACKUPS[1])
 
+    @full_only
     def test_mirror2_metadata(self) -> None:
         store = self.check("mirror2-metadata")
         self.assertEqual({path.parent.name for path in store.member_directories()}, {"ssd1", "ssd2"})

@@ -6,7 +6,7 @@ import os
 import subprocess
 import unittest
 
-from cluster_case import CALL_SECONDS, poll_until
+from cluster_case import CALL_SECONDS, full_only, poll_until
 from disk_case import DiskCase
 from endpoints_case import ENDPOINTS
 from s3_errors import error_code
@@ -221,6 +221,7 @@ class UndeleteTest(UndoCase):
 
     # --- rewind ---
 
+    @full_only
     def test_many_keys_return_and_a_rewind_stops_when_its_reach_moves(self):
         keys = [f"{number:04}-" + "x" * 300 for number in range(1200)]
         self.write_all({**dict.fromkeys(keys, b"old"), "z": b"old"})
@@ -385,6 +386,7 @@ class FullDiskTest(SmallDiskCase):
         self.assertEqual(len(self.read()), 4 * MIB)
 
 
+@full_only
 class KeptWindowTest(SmallDiskCase):
 
     def test_an_upload_that_cannot_fit_ends_no_window_and_a_full_disk_only_the_default(self):
