@@ -15,7 +15,7 @@
 # the names in docs/reference/configuration.md; the containers format their folders when they first start.
 #
 # The servers admit only holders of a certificate. The shard controller writes an administrator's to the volume
-# `credentials`, and one for applications to `client-credentials` (docs/operations/containers.md).
+# `credentials`, and one for applications to `client-credentials` (docs/operations/separate_programs.md#docker-compose).
 #
 # The profile `replicated` is another cluster, in which any machine may be lost: three shard controllers,
 # three masters, five chunk servers. Its client starts them:

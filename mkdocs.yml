@@ -22,249 +22,72 @@ markdown_extensions:
 # Every page of docs/ must be here. source/PATH is the file PATH of the source tree, which some page must link to.
 nav:
   - Home: README.md
-  - Getting started:
+  - Start:
       - start/install.md
       - start/tutorial.md
+      - start/concepts.md
+      - start/production.md
       - start/from_minio.md
-      - start/short_downtime.md
       - start/import.md
-  - S3:
-      - Clients and operations: s3/README.md
+  - Use S3:
+      - s3/README.md
+      - s3/applications.md
       - s3/buckets.md
       - s3/versioning.md
-      - s3/snapshots.md
       - s3/access.md
-      - s3/openid.md
-      - s3/ldap.md
-      - s3/ldap_admin.md
-      - s3/service_accounts.md
-      - s3/minio_admin.md
-      - s3/minio_config.md
+      - s3/sso.md
       - s3/encryption.md
-      - s3/kms.md
-      - s3/vault.md
       - s3/notifications.md
-      - s3/brokers.md
       - s3/websites.md
-  - Operations:
+      - s3/minio_admin.md
+  - Operate:
       - operations/README.md
+      - operations/disks.md
       - operations/cluster.md
-      - operations/high_availability.md
       - operations/kubernetes.md
-      - operations/maintenance.md
-      - operations/console.md
-      - operations/remote.md
-      - operations/provisioning.md
-      - operations/integrations.md
-      - operations/proxy.md
+      - operations/redundancy.md
       - operations/security.md
-      - operations/sealing_key.md
-      - operations/key_wrapping.md
-      - operations/host.md
-      - operations/clock.md
-      - operations/stopping.md
-      - operations/undo.md
-      - operations/backup.md
-      - operations/file_backups.md
-      - operations/replication.md
-      - operations/emergency.md
+      - operations/provisioning.md
+      - operations/console.md
+      - operations/monitoring.md
+      - operations/load.md
       - operations/upgrading.md
-      - Storage:
-          - operations/disks.md
-          - operations/systemd.md
-          - operations/metadata.md
-          - operations/redundancy.md
-          - operations/erasure.md
-          - operations/compression.md
-          - operations/copysets.md
-          - operations/background_work.md
-          - operations/scale.md
-          - operations/large_clusters.md
-          - operations/directories.md
-      - Monitoring:
-          - operations/status.md
-          - operations/space.md
-          - operations/monitoring.md
-          - operations/minio_metrics.md
-          - operations/load.md
-          - operations/logging.md
-      - The separate programs:
-          - operations/separate_programs.md
-          - operations/members.md
-          - operations/groups.md
-          - operations/containers.md
-          - operations/pools.md
+      - operations/separate_programs.md
+  - Recover:
+      - recover/README.md
+      - recover/choosing.md
+      - recover/undo.md
+      - recover/backup.md
+      - recover/machines.md
+      - recover/replication.md
+      - recover/failover.md
+      - recover/findings.md
   - Reference:
       - reference/configuration.md
-      - reference/replication.md
       - reference/limits.md
       - reference/compatibility.md
       - reference/performance.md
-      - reference/glossary.md
-      - reference/clients.md
-      - Python package: source/client/python/README.md
-      - Node package: source/client/node/README.md
-      - Python example: source/examples/python/README.md
-      - Node example: source/examples/node/README.md
-      - Examples: source/examples/README.md
+      - reference/metrics.md
       - reference/admin_api.md
       - reference/admin_methods.md
-      - reference/grpc.md
+      - reference/clients.md
+      - C++ library: source/client/README.md
+      - Python package: source/client/python/README.md
+      - Node package: source/client/node/README.md
       - reference/gateway_messages.md
+      - reference/glossary.md
       - source/CHANGELOG.md
       - source/SECURITY.md
-  - Internals:
+  - Design:
       - ARCHITECTURE.md
-      - internals/fault_model.md
-      - internals/invariants.md
-      - internals/removals.md
-      - Protocols:
-          - internals/protocols/configuration.md
-          - internals/protocols/heartbeat.md
-          - internals/protocols/write_path.md
-          - internals/protocols/bulk_transport.md
-          - internals/protocols/versions.md
-          - internals/protocols/events.md
-          - internals/protocols/history.md
-          - internals/protocols/downtime.md
-          - internals/protocols/replication.md
-          - internals/protocols/switch.md
-          - internals/protocols/delivery.md
-          - internals/protocols/copy_check.md
-          - internals/protocols/write_fence.md
-          - internals/protocols/stripes.md
-          - internals/protocols/bundles.md
-          - internals/protocols/chunk_views.md
-          - internals/protocols/moves.md
-          - internals/protocols/healing.md
-          - internals/protocols/shard_migration.md
-          - internals/protocols/key_rotation.md
-          - internals/protocols/hash_ring.md
-          - internals/protocols/errors.md
-          - internals/protocols/console_api.md
-      - Formats:
-          - internals/formats/backup_file.md
-          - internals/formats/file_holds.md
-          - internals/formats/chunk_file.md
-          - internals/formats/chunk_server_folder.md
-          - internals/formats/container_file.md
-          - internals/formats/chunk_index_file.md
-          - internals/formats/encrypted_object.md
-          - internals/formats/event_queue.md
-          - internals/formats/shared_rules.md
-          - internals/formats/spare_draft.md
-          - internals/formats/bundle.md
-          - internals/formats/auxiliary_table.md
-          - internals/formats/identity_records.md
-          - internals/formats/master_folder.md
-          - internals/formats/group_layout.md
-          - internals/formats/metadata_database.md
-          - internals/formats/minio_disk.md
-          - internals/formats/mirror.md
-          - internals/formats/openid.md
-          - internals/formats/ldap.md
-          - internals/formats/configuration.md
-          - internals/formats/raft_storage.md
-          - internals/formats/replication_records.md
-          - internals/formats/standby_records.md
-          - internals/formats/recovery_files.md
-          - internals/formats/check_records.md
-          - internals/formats/security_directory.md
-          - internals/formats/system_records.md
-          - internals/formats/start_records.md
-          - internals/formats/origin_records.md
-          - internals/formats/job_reports.md
-          - internals/formats/clock_records.md
-          - internals/formats/cloned_files.md
-          - internals/formats/stripe.md
-          - internals/formats/compressed_chunk.md
-      - Decisions:
-          - internals/decisions/README.md
-          - internals/decisions/0000-template.md
-          - internals/decisions/0001-consensus-library.md
-          - internals/decisions/0002-pure-cores.md
-          - internals/decisions/0003-errors.md
-          - internals/decisions/0004-protobuf-and-envelopes.md
-          - internals/decisions/0005-one-executor-per-state.md
-          - internals/decisions/0006-dependencies.md
-          - internals/decisions/0007-bulk-bytes.md
-          - internals/decisions/0008-hash-ring.md
-          - internals/decisions/0009-sources-together.md
-          - internals/decisions/0010-each-test-once.md
-          - internals/decisions/0011-rooms-of-the-master.md
-          - internals/decisions/0012-new-folders-of-voters.md
-          - internals/decisions/0013-shards-move-as-image-and-commands.md
-          - internals/decisions/0014-http-by-beast-and-asio.md
-          - internals/decisions/0015-unit-tests-by-clang.md
-          - internals/decisions/0016-clang-and-precompiled-headers.md
-          - internals/decisions/0017-mirrored-metadata.md
-          - internals/decisions/0018-feature-levels.md
-          - internals/decisions/0019-backup-and-restore.md
-          - internals/decisions/0020-write-epochs.md
-          - internals/decisions/0021-membership-changes.md
-          - internals/decisions/0022-one-port-for-tls-and-plain-text.md
-          - internals/decisions/0023-joining-and-credentials.md
-          - internals/decisions/0024-versions-in-the-master.md
-          - internals/decisions/0025-access-control.md
-          - internals/decisions/0026-encryption-at-rest.md
-          - internals/decisions/0027-objects-on-disk.md
-          - internals/decisions/0028-packed-chunks.md
-          - internals/decisions/0029-erasure-coding.md
-          - internals/decisions/0030-events-in-the-log.md
-          - internals/decisions/0031-console.md
-          - internals/decisions/0032-release-files.md
-          - internals/decisions/0033-stripe-labels.md
-          - internals/decisions/0034-compact-profile.md
-          - internals/decisions/0035-bulk-transport.md
-          - internals/decisions/0036-stored-index.md
-          - internals/decisions/0037-admin-service.md
-          - internals/decisions/0038-identities.md
-          - internals/decisions/0039-history-in-the-shard.md
-          - internals/decisions/0040-standby-settings.md
-          - internals/decisions/0041-master-groups.md
-          - internals/decisions/0042-key-rotation.md
-          - internals/decisions/0043-write-safety.md
-          - internals/decisions/0044-one-record-store.md
-          - internals/decisions/0045-admission.md
-          - internals/decisions/0046-memory-budget.md
-          - internals/decisions/0047-observed-delays.md
-          - internals/decisions/0048-events-on-disk.md
-          - internals/decisions/0049-stripe-records.md
-          - internals/decisions/0050-copysets.md
-          - internals/decisions/0051-spare-drafts.md
-          - internals/decisions/0052-shared-rules.md
-          - internals/decisions/0053-bundles.md
-          - internals/decisions/0054-compression.md
-          - internals/decisions/0055-kept-ids-and-wrapped-keys.md
-          - internals/decisions/0056-may-stop.md
-          - internals/decisions/0058-distributed-conversion.md
-          - internals/decisions/0059-prepared-conversion.md
-          - internals/decisions/0060-integrations.md
-          - internals/decisions/0061-downtime.md
-          - internals/decisions/0062-atomic-transfers.md
-  - Development:
+      - design/requests.md
+      - design/repair.md
+      - design/shard_migration.md
+      - design/erasure.md
+      - design/replication.md
+      - design/invariants.md
+      - design/formats.md
+      - design/decisions.md
+      - design/testing.md
       - source/CONTRIBUTING.md
       - source/STYLE.md
-      - internals/code_paths.md
-      - internals/testing.md
-      - internals/simulation.md
-      - Source tree:
-          - protos: source/protos/README.md
-          - common: source/common/README.md
-          - services: source/services/README.md
-          - services/shardctl: source/services/shardctl/README.md
-          - services/master: source/services/master/README.md
-          - services/chunkserver: source/services/chunkserver/README.md
-          - client: source/client/README.md
-          - catalog: source/catalog/README.md
-          - s3: source/s3/README.md
-          - replication: source/replication/README.md
-          - admin: source/admin/README.md
-          - importer: source/importer/README.md
-          - programs/ballast: source/programs/ballast/README.md
-          - programs/ballastd: source/programs/ballastd/README.md
-          - gateway: source/gateway/README.md
-          - console: source/console/README.md
-          - bench: source/bench/README.md
-          - tests: source/tests/README.md
-          - tests/e2e/upgrade/fixtures: source/tests/e2e/upgrade/fixtures/README.md

@@ -22,7 +22,7 @@
 
 namespace ballast::admin {
 
-// The job that checks the copies in other stores (docs/internals/protocols/copy_check.md). Every endpoint has one, and
+// The job that checks the copies in other stores (docs/design/replication.md#checking-the-copy). Every endpoint has one, and
 // a Lease, which also holds the used budget, lets one at a time check a destination. Both arguments outlive it.
 class CopyChecker {
  public:

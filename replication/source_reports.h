@@ -21,7 +21,7 @@
 
 namespace ballast::s3 {
 
-// Tells each Ballast among the destinations how far its copy is (docs/internals/protocols/delivery.md#reports).
+// Tells each Ballast among the destinations how far its copy is (docs/design/replication.md#delivery).
 
 using SourceReports = std::map<std::string, std::vector<SourceReport>>;  // by destination
 
@@ -56,7 +56,7 @@ class SourceReporter {
   PeriodicJob job_;
 };
 
-// Which bucket has each remote bucket under a rule for all buckets (docs/internals/formats/standby_records.md). Users choose
+// Which bucket has each remote bucket under a rule for all buckets (replication/FORMATS.md). Users choose
 // the names of buckets, so a name alone must not give access to what a destination stores under it. A claim passes to a
 // later bucket of the same name only if that has the same owner, and the remote bucket is empty. Thread-safe.
 class BucketClaims {

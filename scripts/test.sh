@@ -186,7 +186,9 @@ run_tests() {
 
 # The programs that were linked since all unit tests last passed; all of them if a file that they read has changed.
 run_changed_unit_tests() {
-  local pattern=".*" inputs=(docs/internals/{formats,protocols} tests/{fuzz,scripts,unit})
+  local pattern=".*" inputs
+  mapfile -t inputs < <(git ls-files "*FORMATS.md" "*.tsv")
+  inputs+=(tests/{fuzz,scripts,unit})
   if [ -f "$UNIT_TESTS_PASSED" ] &&
     [ -z "$(find "${inputs[@]}" -type f -newer "$UNIT_TESTS_PASSED" ! -name '*.cc' ! -name '*.h')" ]; then
     pattern=tidy_test$(find build/release/tests -maxdepth 1 -type f -executable -newer "$UNIT_TESTS_PASSED" -printf '|%f')

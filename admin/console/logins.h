@@ -70,7 +70,7 @@ class Logins {
   LoginLimiter limiter_ ABSL_GUARDED_BY(mu_);
 };
 
-// Logins at OpenID providers (docs/internals/protocols/console_api.md). A login in progress is kept only in a
+// Logins at OpenID providers (console/README.md#api). A login in progress is kept only in a
 // sealed cookie, so strangers cannot fill the server's memory. Thread-safe; its arguments outlive it.
 class OpenIdLogins {
  public:

@@ -17,7 +17,7 @@
 
 namespace ballast::s3::console {
 
-// Responds to the requests on the console's port (docs/internals/protocols/console_api.md). Thread-safe. `endpoint`
+// Responds to the requests on the console's port (console/README.md#api). Thread-safe. `endpoint`
 // and `client` outlive it.
 class Routes {
  public:

@@ -9,7 +9,7 @@
 #include "absl/strings/string_view.h"
 
 // The encryption of MinIO's admin messages, and of the configuration on the disks of its older
-// releases (docs/s3/minio_admin.md#encrypted-bodies).
+// releases (admin/minio/FORMATS.md).
 //
 // Concurrency: thread-safe. Argon2id needs 64 MiB, so the process derives one key at a time.
 

@@ -13,7 +13,7 @@
 #include "common/base/byte_units.h"
 #include "protos/admin_identities.pb.h"
 
-// The archive of `mc admin cluster iam export` (docs/s3/minio_admin.md#export-and-import). Pure.
+// The archive of `mc admin cluster iam export` (docs/s3/minio_admin.md#export-and-import-users). Pure.
 
 namespace ballast::admin::minio {
 

@@ -17,7 +17,7 @@ namespace ballast::admin::minio {
 
 class MetricsToken;
 
-// Serves MinIO's metrics paths (docs/operations/minio_metrics.md), and adds the metrics of buckets to
+// Serves MinIO's metrics paths (docs/operations/monitoring.md#minios-metrics), and adds the metrics of buckets to
 // those of the process. Thread-safe. `service` and `client` outlive Stop and the last request.
 class MetricsApi {
  public:

@@ -10,7 +10,7 @@
 
 namespace ballast::admin::minio {
 
-// Ballast's metrics under MinIO's names (docs/operations/minio_metrics.md). Pure.
+// Ballast's metrics under MinIO's names (docs/operations/monitoring.md#minios-metrics). Pure.
 
 struct MetricsPage {
   unsigned v2 = 0;      // a bit for one page of version 2; 0: version 3

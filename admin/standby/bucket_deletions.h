@@ -10,7 +10,7 @@
 #include "client/public/client.h"
 #include "protos/admin_standby.pb.h"
 
-// How the deletion of a bucket reaches a copy (docs/internals/protocols/delivery.md#deleted-buckets).
+// How the deletion of a bucket reaches a copy (docs/design/replication.md#delivery).
 
 namespace ballast::admin::standby {
 

@@ -20,7 +20,7 @@
 
 namespace ballast::admin::standby {
 
-// What a copy records about each thing that it has received (docs/internals/formats/standby_records.md). Pure.
+// What a copy records about each thing that it has received (replication/FORMATS.md). Pure.
 
 // An entry refers only to those of earlier kinds.
 enum class Kind { kPolicy, kGroup, kMapping, kUser, kKey, kBucket };

@@ -18,7 +18,7 @@
 
 namespace ballast::admin::standby {
 
-// What a source records about the settings that it has sent (docs/internals/formats/standby_records.md).
+// What a source records about the settings that it has sent (replication/FORMATS.md).
 
 // Has one Lease for each destination, whose content is a Transfer.
 inline constexpr char kTransferDirectory[] = "s3/standby/sent";

@@ -25,7 +25,7 @@ struct WholeTransfer {
   std::string caller_key;
 };
 
-// The pages that a copy has stored but not yet applied (docs/internals/formats/standby_records.md#transfers). Each source
+// The pages that a copy has stored but not yet applied (replication/FORMATS.md#transfers). Each source
 // has at most one staged and one committed transfer. Changes are durable, and require that `state` is held. For one thread.
 class StagedTransfers {
  public:

@@ -22,7 +22,7 @@
 
 namespace ballast::admin::standby {
 
-// Decides when to write the store's description (docs/internals/formats/recovery_files.md). Every
+// Decides when to write the store's description (replication/FORMATS.md). Every
 // endpoint has one, and a Lease lets one at a time write. For one thread. Cancel `stop` before
 // destroying it.
 class Describer {

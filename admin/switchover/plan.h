@@ -10,7 +10,7 @@
 #include "protos/admin_replication.pb.h"
 #include "protos/admin_switch.pb.h"
 
-// The decisions of a switch (docs/internals/protocols/switch.md). Pure.
+// The decisions of a switch (docs/design/replication.md#switching-stores). Pure.
 
 namespace ballast::admin::switchover {
 

@@ -12,7 +12,7 @@
 
 namespace ballast::admin::switchover {
 
-// The steps of a switch in this store (docs/internals/protocols/switch.md).
+// The steps of a switch in this store (docs/design/replication.md#switching-stores).
 
 // After any failure, the plan repeats the step. FAILED_PRECONDITION if the phase does not allow it.
 // OUT_OF_RANGE if STEP_RELEASE ran out of time; the store then accepts writes.

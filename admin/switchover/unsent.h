@@ -20,7 +20,7 @@ namespace ballast::admin::switchover {
 // Also after the destination's rule was removed.
 absl::StatusOr<standby::Transfer> ReadLastTransfer(Call& call, const std::string& destination);
 
-// At the copy: the dry run of STEP_REVERSE (docs/internals/protocols/switch.md).
+// At the copy: the dry run of STEP_REVERSE (docs/design/replication.md#switching-stores).
 absl::Status ReportSettings(Call& call, Report report);
 
 // At the source: warns of each change that a return undoes. FAILED_PRECONDITION if one needs consent, unless this store has been demoted since its last transfer.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // How many losses of three disks lose data, and how long a rebuild takes, with and without copysets.
-// It runs the leader's planners on a sample of chunks; docs/operations/copysets.md explains the columns.
+// It runs the leader's planners on a sample of chunks.
 #include <algorithm>
 #include <cmath>
 #include <cstdint>

@@ -2,7 +2,7 @@
 // The hash ring beside libmemcached's ketama, in one process: time of a look-up and of a change,
 // memory, allocations, how level it is, with bounded load too, and what moves when servers come and
 // go. Times are the processor's time of this thread, the median of rounds in which every row has
-// its turn. docs/reference/performance.md has figures.
+// its turn.
 #include <algorithm>
 #include <atomic>
 #include <cmath>

@@ -81,7 +81,7 @@ class Buckets {
                          const std::function<absl::Status(Bucket&)>& change);
 
   // The same for versioning, object_lock, notification, undo, snapshots and replication. Returns when every
-  // shard enforces them (docs/internals/protocols/versions.md#bucket-rules).
+  // shard enforces them.
   absl::Status ChangeRules(const std::string& name,
                            const std::function<absl::Status(Bucket&)>& change);
   // Finishes a ChangeRules that is in progress or was interrupted, and returns the current bucket.

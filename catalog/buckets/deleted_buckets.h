@@ -74,7 +74,7 @@ class DeletedBuckets {
   client::Cancellation* const cancel_;
 };
 
-// A bucket's undo window (docs/operations/undo.md), and which deleted entries are its own. Pure.
+// A bucket's undo window (docs/recover/undo.md), and which deleted entries are its own. Pure.
 
 // Of Bucket::undo. DATA_LOSS.
 absl::StatusOr<UndoWindow> UndoWindowOf(const Bucket& bucket);

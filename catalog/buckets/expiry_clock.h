@@ -19,7 +19,7 @@
 
 namespace ballast::s3 {
 
-// How old an object is when wall clocks may have been wrong (docs/operations/clock.md). Steps of a
+// How old an object is when wall clocks may have been wrong (docs/operations/README.md#clock). Steps of a
 // clock and long stops count as time only between two trusted readings. Pure.
 
 // The object that holds the cluster's ClockHistory.
@@ -40,7 +40,7 @@ class ClockHistory {
   explicit ClockHistory(absl::Time first_reading, bool trusted = false);
 
   // Seconds since 1970, in decimal: a line "ORIGIN COUNTED FLOOR", and "FROM TO OFFSET" for each span.
-  // The last trusted reading follows (docs/internals/formats/clock_records.md).
+  // The last trusted reading follows (catalog/FORMATS.md).
   std::string Serialize() const;
   static std::optional<ClockHistory> Parse(absl::string_view text);
 
@@ -127,7 +127,7 @@ class ClockWatch {
   std::optional<Anchor> anchor_;        // of the last Merge
 };
 
-// What expires late because a wall clock is not trusted (docs/operations/clock.md).
+// What expires late because a wall clock is not trusted (docs/operations/README.md#clock).
 
 // The longest of any of the bucket's rules. Pure.
 absl::Duration DelayOfRules(const Bucket& bucket, const ClockHistory& clocks, absl::Time now);

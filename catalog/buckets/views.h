@@ -14,7 +14,7 @@
 
 namespace ballast::s3 {
 
-// The bucket names that stand for an earlier state of another bucket (docs/s3/snapshots.md). Pure.
+// The bucket names that stand for an earlier state of another bucket (docs/s3/versioning.md#snapshots-and-views). Pure.
 
 struct ViewName {
   std::string bucket;
@@ -33,7 +33,7 @@ std::string CompactTime(uint64_t unix_ms);
 // INVALID_ARGUMENT.
 absl::Status CheckSnapshotName(absl::string_view name);
 
-// Views: bucket names under which an earlier state of another bucket can be read (docs/s3/snapshots.md). A listed
+// Views: bucket names under which an earlier state of another bucket can be read (docs/s3/versioning.md#snapshots-and-views). A listed
 // view has a bucket record with nothing but Bucket::view. Any other follows from its name (view_name.h).
 
 struct View {
@@ -80,7 +80,7 @@ absl::Status ScanReadable(Buckets& buckets, const client::ListOptions& range,
 // Adds a listed view. Errors: as FindReadable, NOT_FOUND for the snapshot, and BucketAlreadyExists.
 absl::StatusOr<View> AddView(Buckets& buckets, const std::string& name, const ViewName& of);
 
-// The named snapshots in a bucket's record (docs/s3/snapshots.md). Pure. DATA_LOSS if the record is damaged.
+// The named snapshots in a bucket's record (docs/s3/versioning.md#snapshots-and-views). Pure. DATA_LOSS if the record is damaged.
 
 struct Snapshot {
   uint64_t id = 0;  // as in AsOf

@@ -43,7 +43,7 @@ struct Destination {
   bool operator==(const Destination&) const = default;
 };
 
-// The cluster's destinations (docs/internals/formats/replication_records.md). Thread-safe. Failure: as SealedRecords.
+// The cluster's destinations (replication/FORMATS.md). Thread-safe. Failure: as SealedRecords.
 class Destinations {
  public:
   static constexpr size_t kCountMax = 1000;
@@ -70,7 +70,7 @@ class Destinations {
 };
 
 // A copy of a store, or a restored one, has the original's destinations and event targets, and may run
-// beside it. So it sends nothing until someone confirms it (docs/operations/backup.md#confirming-a-copy).
+// beside it. So it sends nothing until someone confirms it (docs/recover/backup.md).
 
 // True while this process runs on a copy whose metadata does not say so yet, for example because it is full.
 inline std::atomic<bool> runs_on_unrecorded_copy = false;

@@ -9,7 +9,7 @@
 
 namespace ballast::s3::config {
 
-// What callers may do to the entries of outside services (docs/operations/integrations.md). Pure.
+// What callers may do to the entries of outside services (docs/operations/provisioning.md#integrations). Pure.
 // Errors are INVALID_ARGUMENT, and quote no value.
 
 // Checks KIND[:NAME], and returns it without ":_". Other kinds are refused by name.

@@ -12,7 +12,7 @@
 
 namespace ballast::s3::config {
 
-// The table of MinIO's settings (docs/s3/minio_config.md). Variables, `mc admin config` and the
+// The table of MinIO's settings (docs/s3/minio_admin.md#configuration). Variables, `mc admin config` and the
 // conversion all follow it. Pure. No message quotes a value.
 
 using Values = std::map<std::string, std::string>;

@@ -10,7 +10,7 @@
 #include "client/public/client.h"
 
 // What an import or a start has supplied before. A repetition applies only what has changed since, so
-// it undoes no revocation (docs/internals/formats/origin_records.md).
+// it undoes no revocation (catalog/FORMATS.md).
 
 namespace ballast::s3 {
 

@@ -16,7 +16,7 @@
 
 namespace ballast::s3 {
 
-// The record of this store's role in a switch (docs/internals/formats/standby_records.md).
+// The record of this store's role in a switch (replication/FORMATS.md).
 
 inline constexpr char kStandbyDirectory[] = "s3/standby";
 inline constexpr char kRoleRecord[] = "role";
@@ -41,7 +41,7 @@ inline bool PredatesSuccessor(client::Client& client, uint64_t modified_unix_ms)
 }
 
 // A source whose copy has taken over has outdated objects and keys, so it refuses reads until its return
-// (docs/internals/protocols/switch.md#a-lost-source). Thread-safe.
+// (docs/design/replication.md#switching-stores). Thread-safe.
 
 // Tells this process whether the store has been replaced. Call it before serving, and when that may
 // have changed. Failure: that of Records::Read; the earlier knowledge then stays.
@@ -51,7 +51,7 @@ absl::Status RefreshReplaced(client::Client& client, client::Cancellation* cance
 // if the last RefreshReplaced has found the store replaced.
 absl::Status CheckNotReplaced(client::Client& client, absl::string_view bucket);
 
-// What a copy knows of its sources (docs/internals/formats/standby_records.md). Failure: the client's.
+// What a copy knows of its sources (replication/FORMATS.md). Failure: the client's.
 
 // For a rule for all buckets, both buckets are kUnbucketed.
 struct SourceReport {

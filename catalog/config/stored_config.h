@@ -11,7 +11,7 @@
 #include "catalog/config/minio_config.h"
 #include "client/client.h"
 
-// The record of the stored configuration (docs/internals/formats/configuration.md). Thread-safe.
+// The record of the stored configuration (catalog/FORMATS.md). Thread-safe.
 // Failure: the client's, and DATA_LOSS if it is damaged or its sealing key is missing.
 
 namespace ballast::s3::config {

@@ -33,7 +33,7 @@ struct Webhook {
   bool operator==(const Webhook&) const = default;
 };
 
-// The cluster's webhooks (docs/internals/formats/event_queue.md). Thread-safe. Failure: as SealedRecords.
+// The cluster's webhooks (catalog/FORMATS.md). Thread-safe. Failure: as SealedRecords.
 class Webhooks {
  public:
   static constexpr size_t kCountMax = 32;

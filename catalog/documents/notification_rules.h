@@ -34,7 +34,7 @@ uint32_t EventTypesNamed(absl::string_view text);
 // Such as "s3:ObjectCreated:Put"; empty for an unknown type.
 absl::string_view EventName(v1::EventType type);
 
-// The names of what receives events (docs/internals/formats/event_queue.md#names). A target is "NAME" for a webhook,
+// The names of what receives events (services/master/FORMATS.md#names). A target is "NAME" for a webhook,
 // "kafka:ID" or "amqp:ID" for a broker, and "audit:NAME" for an audit webhook. Its changes or entries wait in the
 // queue of that name. Pure.
 

@@ -16,7 +16,7 @@
 
 namespace ballast::s3 {
 
-// What is replicated where (docs/internals/formats/replication_records.md). Pure. Keys are without their bucket.
+// What is replicated where (replication/FORMATS.md). Pure. Keys are without their bucket.
 
 struct ReplicationRule {
   std::string id = "";

@@ -14,7 +14,7 @@
 
 namespace ballast::s3 {
 
-// The store's rule that every bucket has default encryption (docs/s3/encryption.md#all-buckets). It
+// The store's rule that every bucket has default encryption (docs/s3/encryption.md#encrypt-all-buckets). It
 // acts through the buckets' records. Failure: the client's.
 
 inline constexpr char kAutoEncryptionDefault[] =
@@ -33,7 +33,7 @@ absl::Status EnableAutoEncryption(client::Client& client, const KeyFiles& files)
 absl::Status DisableAutoEncryption(client::Client& client);
 
 // Counts the objects that buckets had before they got default encryption
-// (docs/s3/encryption.md#unencrypted-objects). After an upgrade, it also gives the masters these defaults.
+// (docs/s3/encryption.md#encrypt-existing-objects). After an upgrade, it also gives the masters these defaults.
 
 inline constexpr absl::Duration kPlaintextScanInterval = absl::Minutes(1);
 inline constexpr int64_t kPlaintextScanKeys = 10'000;

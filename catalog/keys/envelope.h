@@ -14,7 +14,7 @@
 
 namespace ballast::s3::crypto {
 
-// The primitives of docs/internals/formats/encrypted_object.md. All strings are raw bytes.
+// The primitives of catalog/FORMATS.md. All strings are raw bytes.
 
 inline constexpr size_t kKeyBytes = 32;
 inline constexpr size_t kSaltBytes = 16;

@@ -19,7 +19,7 @@ namespace ballast::s3::crypto {
 
 // Where the plaintext of an encrypted object is in its stored bytes. An object has one segment, or one
 // for each part. A segment is a series of full frames, one shorter frame, and a trailer with its
-// plaintext size (docs/internals/formats/encrypted_object.md).
+// plaintext size (catalog/FORMATS.md).
 
 inline constexpr size_t kFramePlainBytes = 64 * 1024;
 inline constexpr size_t kFrameHeaderBytes = 16;

@@ -28,7 +28,7 @@ struct StoredKey;
 }  // namespace vault
 
 // The keys of SSE-KMS. Each is random, and is stored in a record of its name, wrapped by a master key of
-// a key file or of Vault (docs/internals/formats/encrypted_object.md#named-keys).
+// a key file or of Vault (catalog/FORMATS.md#named-keys).
 //
 // Guarantees: a name never gets another key, so an endpoint with a different master key can neither read
 // nor write. An opened key stays in memory, but one from Vault is used only during its lease.

@@ -10,7 +10,7 @@
 #include "client/client.h"
 #include "protos/findings.pb.h"
 
-// Which nodes wrap their sealing key (docs/internals/formats/start_records.md#wrapping_key).
+// Which nodes wrap their sealing key (programs/ballastd/FORMATS.md#wrapping_key).
 
 namespace ballast::client {
 

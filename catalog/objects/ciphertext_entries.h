@@ -14,7 +14,7 @@
 namespace ballast::s3 {
 
 // No store has the key of an SSE-C object, so it passes between two Ballasts as its stored bytes and the
-// metadata entries that describe them (docs/internals/protocols/delivery.md#sse-c). Pure.
+// metadata entries that describe them (docs/design/replication.md#delivery). Pure.
 
 template <typename Facts>
 bool HasCustomerKey(const Facts& facts) {

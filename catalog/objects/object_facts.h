@@ -42,7 +42,7 @@ inline constexpr char kChecksumAlgorithmName[] = "x-amz-checksum-algorithm";  //
 inline constexpr char kChecksumTypeName[] = "x-amz-checksum-type";
 // Further entries that the endpoint keeps for itself. A copy does not inherit them.
 inline constexpr char kStorageClassName[] = "x-ballast-storage-class";  // absent for STANDARD
-// Those of an encrypted object (docs/internals/formats/encrypted_object.md). Every one has the first.
+// Those of an encrypted object (catalog/FORMATS.md). Every one has the first.
 inline constexpr const char* kEncryptionName = kEncryptionEntry;
 inline constexpr char kPlainSizeName[] = "x-ballast-plain-size";
 inline constexpr char kPartGroupsName[] = "x-ballast-part-groups";

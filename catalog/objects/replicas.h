@@ -16,7 +16,7 @@
 namespace ballast::s3 {
 
 // What a Ballast knows of the versions that another store has replicated to it, and the headers between the two
-// (docs/internals/protocols/delivery.md). Pure.
+// (docs/design/replication.md#delivery). Pure.
 
 inline constexpr char kReplicaName[] = "x-ballast-replica";  // metadata: a ReplicaOrigin
 
@@ -66,7 +66,7 @@ inline bool IsSharedWith(const v1::ObjectInfo& object, absl::string_view peer) {
 }
 
 // The metadata entries that pass between two Ballasts in their stored form, encoded like tags
-// (docs/internals/protocols/delivery.md#owners-and-acls). Pure.
+// (docs/design/replication.md#delivery). Pure.
 
 // Those that the table gives to this path. An intact replica has the same text as its source. Never empty.
 std::string EncodeEntries(const v1::ObjectInfo& object, ObjectPath path);

@@ -8,7 +8,7 @@
 
 namespace ballast::s3 {
 
-// Other stores keep their recovery files here (docs/internals/formats/recovery_files.md). Only a
+// Other stores keep their recovery files here (replication/FORMATS.md). Only a
 // listing below this prefix shows them.
 inline constexpr char kRecoveryFilesPrefix[] = ".ballast/recovery/";
 

@@ -8,7 +8,7 @@
 #include "catalog/protocol/s3_error.h"
 
 // The refusal of a save whose subject has changed since it was read, in S3 and in the admin API
-// (docs/internals/protocols/console_api.md#saves). Pure.
+// (console/README.md#saves). Pure.
 
 namespace ballast::s3 {
 

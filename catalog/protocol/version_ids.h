@@ -9,7 +9,7 @@
 #include "common/types/objects/buckets.h"
 
 // Version ids as S3 clients see them: the store's own, and those that imported entries keep from
-// another store (docs/internals/protocols/versions.md#kept-ids). Pure.
+// another store. Pure.
 
 namespace ballast::s3 {
 

@@ -49,7 +49,7 @@ const RecordKind* KindOfRecord(absl::string_view key);
 // Such as "bucket 'photos'".
 std::string RecordSubject(absl::string_view key);
 
-// The stored form of all system records (docs/internals/formats/system_records.md). Pure.
+// The stored form of all system records (catalog/FORMATS.md). Pure.
 //
 // Records applies it, so an encoder only has two duties. It calls RequireLevel if a reader that ignores one of its
 // fields would do harm. And it writes each of its fields every time, or lists it in RecordKind::optional_fields,

@@ -19,7 +19,7 @@ JobResult ResultOfRecordJob(const absl::Status& status,
                             std::optional<absl::Duration> pause = std::nullopt);
 
 // A cluster does not know its separate endpoints, so each keeps a record while jobs of its process are failing
-// (docs/internals/formats/job_reports.md). `client` outlives it.
+// (catalog/FORMATS.md). `client` outlives it.
 class JobReporter {
  public:
   // `address` is the endpoint's host:port.

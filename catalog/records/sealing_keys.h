@@ -45,7 +45,7 @@ class SealingKeys {
   Keys known_ ABSL_GUARDED_BY(mu_);
 };
 
-// Which sealing keys the operator has copied off the store's disks (docs/internals/formats/security_directory.md).
+// Which sealing keys the operator has copied off the store's disks (common/security/FORMATS.md).
 
 // Durable on return, and repeatable.
 absl::Status RecordSealingKeyCopy(Client& client, const std::string& key_id);

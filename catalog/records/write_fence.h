@@ -7,7 +7,7 @@
 #include "client/public/client.h"
 #include "protos/versions.pb.h"
 
-// Refusing the writes of applications (docs/internals/protocols/write_fence.md).
+// Refusing the writes of applications (docs/design/replication.md#switching-stores).
 
 namespace ballast::client {
 

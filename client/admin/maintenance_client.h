@@ -15,7 +15,7 @@
 namespace ballast::client {
 
 // What the groups of masters do by themselves with chunks and servers, and an operator's words in
-// it (protos/maintenance.proto, docs/internals/protocols/healing.md).
+// it (protos/maintenance.proto, docs/design/repair.md).
 //
 // Concurrency: thread-safe; calls block. Ownership: `metadata` outlives it. Failure: as
 // MetadataClient; with several groups, the first one that fails.

@@ -14,7 +14,7 @@
 #include "common/env/files/file_system.h"
 #include "protos/internal/backup_log.pb.h"
 
-// The backup file (docs/internals/formats/backup_file.md). Nothing here is thread-safe.
+// The backup file (client/backup/FORMATS.md). Nothing here is thread-safe.
 
 namespace ballast::backup {
 

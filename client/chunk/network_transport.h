@@ -56,7 +56,7 @@ class ConnectionSlots {
   std::list<Claim*> waiting_ ABSL_GUARDED_BY(mu_);           // oldest first
 };
 
-// Reads and writes with the bulk transport (docs/internals/protocols/bulk_transport.md). The contracts are
+// Reads and writes with the bulk transport (common/rpc/bulk/FORMATS.md). The contracts are
 // ChunkIo's. Thread-safe; `options` outlives it.
 class BulkChunks {
  public:

@@ -15,7 +15,7 @@
 
 namespace ballast::client {
 
-// Whether a machine may stop now (docs/operations/maintenance.md). Pure.
+// Whether a machine may stop now (docs/operations/cluster.md#planned-maintenance). Pure.
 
 // What the cluster has reported. A part that could not be read is absent or holds the error.
 struct StopEvidence {

@@ -13,7 +13,7 @@
 
 namespace ballast::client {
 
-// Setting how data is protected, and following the conversion to it (docs/operations/erasure.md).
+// Setting how data is protected, and following the conversion to it (docs/operations/redundancy.md#erasure-coding).
 
 // From "compact", "auto", "off" or "K+M". Only the mode and the profile are set. INVALID_ARGUMENT otherwise.
 absl::StatusOr<v1::Protection> ParseErasure(const std::string& text);

@@ -43,7 +43,7 @@ struct Route {
 };
 
 // The configuration as last seen; which shards are served elsewhere than it says, since they are on
-// their way between groups (docs/internals/protocols/shard_migration.md); and for each group which member to
+// their way between groups (docs/design/shard_migration.md); and for each group which member to
 // ask: the last known leader, or the next in turn after a failure.
 //
 // Guarantees: versions never go back. A hint is believed only if it names a member of the group, or

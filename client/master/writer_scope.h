@@ -8,7 +8,7 @@
 namespace ballast::client {
 
 // While it exists, the mutations of this thread tell the masters for whom they are made, which
-// decides whether a write fence refuses them (docs/internals/protocols/write_fence.md).
+// decides whether a write fence refuses them (docs/design/replication.md#switching-stores).
 // Scopes nest. The innermost one counts, except that WRITER_STORE stays in force.
 class WriterScope {
  public:

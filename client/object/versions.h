@@ -33,7 +33,7 @@ struct Deletion {
 // The id of the delete marker that a read found instead of an object.
 std::optional<uint64_t> DeleteMarkerOf(const absl::Status& status);
 
-// Versions, locks, bucket rules and usage (docs/internals/protocols/versions.md). A version id of 0 is the null
+// Versions, locks, bucket rules and usage. A version id of 0 is the null
 // version, and an absent one the current version. GetOptions and MetadataUpdate also take one.
 //
 // Thread-safe and cheap to construct; the client and `cancel` outlive it. Failure: as Client, and

@@ -7,7 +7,7 @@
 
 namespace ballast::client {
 
-// The ring of a pool as clients build it: docs/internals/protocols/hash_ring.md. Fails as HashRing::Make.
+// The ring of a pool as clients build it: docs/reference/clients.md#route-keys-in-a-pool. Fails as HashRing::Make.
 absl::StatusOr<HashRing> RingOf(const v1::Pool& pool);
 
 }  // namespace ballast::client

@@ -19,7 +19,7 @@ namespace ballast::client {
 //
 // Guarantees: after a change of the pool was answered, look-ups follow within one round trip while
 // the shard controller can be reached; while it cannot, or the pool is deleted, the last ring goes
-// on. Routes are those of docs/internals/protocols/hash_ring.md.
+// on. Routes are those of docs/reference/clients.md#route-keys-in-a-pool.
 // Concurrency: thread-safe; look-ups are wait-free but for the copies of names. Start and the
 // destructor block.
 // Failure: only Start: POOL_NOT_FOUND, and ShardctlClient's errors.

@@ -40,7 +40,7 @@ class Uploads;            // client/object/uploads.h
 // options.retry.total (10 minutes) at most; use `cancel` for less. Mutations are applied exactly
 // once, however often they were retried. Errors are definite (nothing happened, nothing will),
 // except those with reason OUTCOME_UNKNOWN (ReasonOf in common/types/error.h): then nobody can say;
-// read, or repeat with a precondition. docs/internals/protocols/errors.md lists all reasons.
+// read, or repeat with a precondition. protos/errors.proto lists all reasons.
 //
 // Threads. Thread-safe; calls block. A Put or Get of a large object runs up to puts_in_flight or
 // gets_in_flight threads of its own while it lasts.

@@ -17,7 +17,7 @@
 namespace ballast {
 
 struct JobOptions {
-  std::string name;         // snake_case; docs/operations/monitoring.md lists every job
+  std::string name;         // snake_case; docs/reference/metrics.md lists every job
   absl::Duration interval;  // from the end of a run to the next; at most a minute after a failure
   absl::Duration first_delay = absl::ZeroDuration();
   // A run counts as hung after this long without NoteProgress. It is not interrupted.

@@ -21,7 +21,7 @@ namespace ballast::metrics {
 
 using Labels = std::vector<prometheus::ClientMetric::Label>;
 
-// The values of one collection, grouped by metric. docs/operations/monitoring.md lists every metric.
+// The values of one collection, grouped by metric. docs/reference/metrics.md lists every metric.
 // Label values must be UTF-8; pass anything else through PrintableText. Not thread-safe.
 class Samples {
  public:

@@ -13,7 +13,7 @@
 
 namespace ballast::mirror {
 
-// Names on a disk that the mirror knows (docs/internals/formats/mirror.md).
+// Names on a disk that the mirror knows (common/mirror/FORMATS.md).
 
 inline constexpr char kRecordName[] = "mirror";
 // The mirrored directories.

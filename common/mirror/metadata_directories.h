@@ -10,7 +10,7 @@
 #include "common/env/files/file_system.h"
 #include "common/mirror/record.h"
 
-// Finds the directories that hold metadata and no chunks (docs/operations/metadata.md). Only reads.
+// Finds the directories that hold metadata and no chunks (docs/operations/disks.md#metadata-on-ssds). Only reads.
 // All paths are absolute.
 
 namespace ballast::mirror {

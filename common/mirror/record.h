@@ -12,7 +12,7 @@
 
 namespace ballast::mirror {
 
-// The file DISK/mirror, which orders the copies of the metadata (docs/internals/formats/mirror.md).
+// The file DISK/mirror, which orders the copies of the metadata (common/mirror/FORMATS.md).
 
 inline constexpr size_t kHistoryMax = 1024;
 inline constexpr size_t kSlotBytes = size_t{32} << 10;

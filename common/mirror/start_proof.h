@@ -14,7 +14,7 @@
 
 namespace ballast::mirror {
 
-// What a machine keeps about a store outside its disks (docs/internals/formats/mirror.md). Pure.
+// What a machine keeps about a store outside its disks (common/mirror/FORMATS.md). Pure.
 
 struct HostDisk {
   std::string path;
@@ -38,7 +38,7 @@ std::string EncodeHostRecord(const HostRecord& record);
 absl::StatusOr<HostRecord> DecodeHostRecord(absl::string_view bytes);
 
 // Decides whether a store may start without some of its disks. Pure. The argument is in
-// docs/internals/formats/mirror.md.
+// common/mirror/FORMATS.md.
 
 // OK if no disk that is missing, unreadable or replaced can have acknowledged a write that the
 // others lack. `findings` has each directory of the start, also those without any content.

@@ -58,7 +58,7 @@ uint64_t MeasureCopy(FileSystem& fs, const std::string& disk);
 absl::Status EnsureDirectory(FileSystem& fs, const std::string& path);
 
 // Keeps a stale copy of the metadata until its replacement is complete
-// (docs/internals/formats/mirror.md).
+// (common/mirror/FORMATS.md).
 //
 // From KeepCopy to ReleaseCopy, a disk has the whole old copy or the whole new one once SettleCopy
 // has run, wherever a crash or an error has interrupted these functions. All are durable on return.

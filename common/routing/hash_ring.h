@@ -18,7 +18,7 @@ namespace ballast {
 // Consistent hashing (Karger et al., STOC 1997): servers own points on a circle of 2^64 positions,
 // a key belongs to the server whose point is the first at or after the key's hash, clockwise.
 //
-// docs/internals/protocols/hash_ring.md is the specification, with test vectors for other languages. In
+// docs/reference/clients.md#route-keys-in-a-pool is the specification, with test vectors for other languages. In
 // short: point i of a server lies at XXH64(id, then i as 4 bytes little-endian; seed 0); points
 // that coincide are ordered by id; a key's hash is XXH64(key, seed 0) (StableHash).
 //

@@ -12,7 +12,7 @@
 
 namespace ballast {
 
-// What one RPC port accepts (docs/reference/grpc.md). Message sizes are in common/types/limits.h.
+// What one RPC port accepts (docs/reference/clients.md#calling-rpcs). Message sizes are in common/types/limits.h.
 
 // Each connection takes two file descriptors, so a low RLIMIT_NOFILE lowers both limits.
 inline constexpr size_t kConnectionsMax = 16384;

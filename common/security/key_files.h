@@ -11,7 +11,7 @@
 
 namespace ballast::security {
 
-// The wrapped forms of sealing keys and private keys (docs/internals/formats/security_directory.md),
+// The wrapped forms of sealing keys and private keys (common/security/FORMATS.md),
 // under the keys of wrapping_key.h.
 
 std::string WithChecksum(const std::string& body);
@@ -41,7 +41,7 @@ absl::Status LockedFileError(const WrappedFile& file);
 bool IsLockedFileError(const absl::Status& status);
 
 // The keys that encrypt the key files of a security directory, and are on no disk in clear
-// (docs/internals/formats/security_directory.md). Like RPC security they are a setting of the
+// (common/security/FORMATS.md). Like RPC security they are a setting of the
 // process. Nothing here calls a key service. Thread-safe.
 
 inline constexpr char kSecretKeyOrigin[] = "secret-key";

@@ -8,7 +8,7 @@
 #include "common/security/security_directory.h"
 #include "protos/cluster_service.pb.h"
 
-// What a rotation changes in one server's security directory (docs/internals/protocols/key_rotation.md). Each
+// What a rotation changes in one server's security directory. Each
 // step can be repeated, and changes nothing if it fails. No I/O.
 
 namespace ballast::security {

@@ -17,7 +17,7 @@
 #include "common/security/certificates.h"
 
 // What a process keeps on disk to authenticate itself and to find its cluster
-// (docs/internals/formats/security_directory.md).
+// (common/security/FORMATS.md).
 
 namespace ballast::security {
 

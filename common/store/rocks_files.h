@@ -25,7 +25,7 @@ namespace ballast::store {
 inline constexpr char kRocksDirectory[] = "/database";
 
 // RocksDB's file system. Its sorted tables are files of a TableDirectory. All other files are in
-// memory, and become durable only as the catalog of a checkpoint (docs/internals/formats/metadata_database.md).
+// memory, and become durable only as the catalog of a checkpoint (services/master/FORMATS.md).
 //
 // Thread-safe.
 class RocksFiles final : public rocksdb::FileSystemWrapper {

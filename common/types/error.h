@@ -11,7 +11,7 @@
 #include "protos/errors.pb.h"
 
 // Ballast's errors: an absl::Status whose code says what kind, with a v1::ErrorDetail as payload
-// that says which (reason) and what would help (hint). docs/internals/protocols/errors.md lists them all.
+// that says which (reason) and what would help (hint). protos/errors.proto lists them all.
 
 namespace ballast {
 

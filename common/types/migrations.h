@@ -12,7 +12,7 @@
 
 namespace ballast {
 
-// The numbers appear in logs and in the manual, so a released one is never changed or reused.
+// The numbers appear in logs, so a released one is never changed or reused.
 enum class MigrationId : uint32_t {
   kObjectsIntoDatabase = 1,
   kChunksIntoContainers = 2,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 'use strict';
-// What a failed call says, and what to do about it (docs/internals/protocols/errors.md).
+// What a failed call says, and what to do about it (docs/reference/clients.md#errors).
 
 const {status} = require('@grpc/grpc-js');
 const {TRANSPORT_CODES, backoffMs} = require('../../client/node/src/retry');

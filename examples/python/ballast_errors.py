@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a failed call says, and what to do about it (docs/internals/protocols/errors.md)."""
+"""What a failed call says, and what to do about it (docs/reference/clients.md#errors)."""
 
 import ballast_package  # noqa: F401
 from ballast_store.errors import BallastError, checksum_mismatch, invalid_argument

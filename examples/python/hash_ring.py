@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Consistent hashing as docs/internals/protocols/hash_ring.md specifies it, for clients that route by themselves.
+"""Consistent hashing as docs/reference/clients.md specifies it, for clients that route by themselves.
 
   hash_ring.py --server cache1 --server cache2=2 user:17 user:18
 

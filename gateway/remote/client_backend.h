@@ -21,7 +21,7 @@ namespace ballast::gateway {
 
 // The routing pool of the messages add_server, remove_server and get_server: one of the cluster's
 // pools, made when the first server is added. The Pools service and whoever follows the
-// specification (docs/internals/protocols/hash_ring.md) route keys in the same way.
+// specification (docs/reference/clients.md#route-keys-in-a-pool) route keys in the same way.
 //
 // Concurrency: one call at a time; calls block. Ownership: `controller` outlives it.
 // Failure: the shard controller's errors. NOT_FOUND: no such server.

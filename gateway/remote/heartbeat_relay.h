@@ -64,7 +64,7 @@ struct RelayOptions {
 };
 
 // Registers servers that only messages name, and sends their heartbeats to the leaders of all
-// groups, one RPC each (docs/internals/protocols/heartbeat.md, "Relayed heartbeats").
+// groups, one RPC each (docs/design/repair.md#heartbeats).
 //
 // Guarantees: the lists of one server arrive in the order in which they were written. A result that
 // was given to AddResult is sent with every heartbeat of its server until one is answered.

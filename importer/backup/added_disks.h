@@ -9,7 +9,7 @@
 #include "common/env/files/file_system.h"
 
 // The file in which a ballastd remembers the disks that were added while it ran, so that a start or
-// a restore with the earlier arguments finds them (docs/internals/formats/mirror.md).
+// a restore with the earlier arguments finds them (common/mirror/FORMATS.md).
 
 namespace ballast::backup {
 

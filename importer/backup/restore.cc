@@ -126,8 +126,7 @@ absl::StatusOr<std::string> GroupMerger::MergeShard(absl::string_view image) con
   }
 }
 
-// Keeps a restore from bringing back a certificate authority that a rotation has retired
-// (docs/internals/protocols/key_rotation.md#restore).
+// Keeps a restore from bringing back a certificate authority that a rotation has retired.
 
 // Also if an earlier restore has moved it aside, and no start has followed. Empty if there is none.
 std::string LastTrustedAuthority(FileSystem& fs, const std::string& disk) {

@@ -50,7 +50,7 @@ struct RestoreReport {
   bool new_authority = false;                     // it replaces the backup's
 };
 
-// Recreates the metadata of a stopped store from a backup (docs/operations/backup.md). Everything is verified
+// Recreates the metadata of a stopped store from a backup (docs/recover/backup.md). Everything is verified
 // before anything is changed. Durable on return; crash safety: see InstallMetadata.
 //   INVALID_ARGUMENT      the options contradict each other
 //   FAILED_PRECONDITION   see `force`; the clock is behind the backup

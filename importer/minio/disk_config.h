@@ -76,7 +76,7 @@ absl::Status CheckNothingLocked(const Report& survey, const MinioDisks& disks);
 // secret keys, by a key that is not on its disks. `admin` may be null.
 absl::Status CheckDestinationKey(const AdminCall& admin, bool with_secrets);
 
-// Opens the data keys of a MinIO that used Vault without KES (docs/internals/formats/minio_disk.md#encryption).
+// Opens the data keys of a MinIO that used Vault without KES (importer/minio/FORMATS.md#encryption).
 // Thread-safe.
 class MinioVault {
  public:

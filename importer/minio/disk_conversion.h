@@ -14,7 +14,7 @@
 #include "client/public/cancellation.h"
 #include "common/types/chunks/erasure_profile.h"
 
-// Converts the disks of a stopped MinIO (docs/internals/formats/minio_disk.md). The functions block.
+// Converts the disks of a stopped MinIO (importer/minio/FORMATS.md). The functions block.
 // Texts in their results are single printable lines without secrets.
 // The CMake library is disk_conversion.
 

@@ -6,7 +6,7 @@
 
 #include "absl/time/time.h"
 
-// How long a switch from MinIO takes (docs/start/short_downtime.md). Pure.
+// How long a switch from MinIO takes (docs/start/from_minio.md#shorten-the-downtime). Pure.
 
 namespace ballast::s3::importer {
 

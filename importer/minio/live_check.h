@@ -20,7 +20,7 @@
 
 namespace ballast::s3::importer {
 
-// What a conversion would do, found without a store (docs/start/short_downtime.md#the-check).
+// What a conversion would do, found without a store (docs/start/from_minio.md#check-first).
 
 struct PlannedStore {
   std::vector<std::string> disks;  // of this machine; they need not exist

@@ -154,7 +154,7 @@ DestinationSpace SpaceOfStatus(const api::GetStatusResponse& status,
 }  // namespace
 
 Volume VolumeOf(uint64_t free_bytes, uint64_t capacity_bytes) {
-  // docs/operations/disks.md#chunk-servers. A server that is below this reports only 0.
+  // docs/operations/disks.md. A server that is below this reports only 0.
   const uint64_t left_free = std::clamp(capacity_bytes / 64, MiB(32), GiB(1));
   return {static_cast<double>(free_bytes) - static_cast<double>(left_free),
           static_cast<double>(capacity_bytes)};

@@ -13,7 +13,7 @@
 #include "common/base/byte_units.h"
 #include "common/types/chunks/erasure_profile.h"
 
-// Whether an import fits at each of its steps (docs/start/import.md#space). Pure.
+// Whether an import fits at each of its steps (docs/start/import.md). Pure.
 
 namespace ballast::s3::importer {
 

@@ -103,7 +103,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.component }} group {{ $labels.group }} has no leader"
-          action: Start or reconnect a majority of its members. If they are lost for good, see Recovery in cluster.md.
+          action: Start or reconnect a majority of its members. If they are lost for good, see Lost machines in the manual.
 
       - alert: BallastProcessDown
         expr: count by (job, instance) (up{job=~"ballast.*"} == 0 or ballast_collector_success == 0)

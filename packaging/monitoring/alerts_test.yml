@@ -210,12 +210,12 @@ tests:
             exp_annotations:
               summary: master group 1 has no leader
               action: >-
-                Start or reconnect a majority of its members. If they are lost for good, see Recovery in cluster.md.
+                Start or reconnect a majority of its members. If they are lost for good, see Lost machines in the manual.
           - exp_labels: {severity: critical, job: ballast, component: master, group: "2"}
             exp_annotations:
               summary: master group 2 has no leader
               action: >-
-                Start or reconnect a majority of its members. If they are lost for good, see Recovery in cluster.md.
+                Start or reconnect a majority of its members. If they are lost for good, see Lost machines in the manual.
 
   - name: processes that are down or stuck, and dead servers
     interval: 1m

@@ -23,7 +23,7 @@ struct StoredCheck {
   uint64_t generation = 0;  // 0: there is no record
 };
 
-// The state of each target's check, by the target's uuid (docs/internals/formats/check_records.md). A missing or
+// The state of each target's check, by the target's uuid (replication/FORMATS.md). A missing or
 // damaged record is the initial state. Thread-safe. Failure: as client::Records.
 class CheckRecords {
  public:
@@ -47,7 +47,7 @@ std::string EncodeCheckState(const CheckState& state);
 void AddCheck(const CheckState& state, uint64_t target, v1::admin::ReplicationProgress& progress);
 
 // Asks a destination whether it still has the remote buckets of its `targets`, usually with one request
-// (docs/internals/protocols/copy_check.md#lost-buckets). The result goes into their check records, where
+// (docs/design/replication.md#checking-the-copy). The result goes into their check records, where
 // MeasureProgress finds it. A failure of the destination is such a result. Failure: as the client's.
 absl::Status WatchRemoteBuckets(client::Client& client, const s3::Destination& destination,
                                 const std::vector<const s3::BoundTarget*>& targets,

@@ -24,7 +24,7 @@
 
 namespace ballast::replication {
 
-// Compares a bucket with its copy key by key (docs/internals/protocols/copy_check.md). It only reads the destination.
+// Compares a bucket with its copy key by key (docs/design/replication.md#checking-the-copy). It only reads the destination.
 // For one thread. Failure: as the client's and RemoteStore's.
 class CopyComparison {
  public:
@@ -83,7 +83,7 @@ class CopyComparison {
   MayHaveExpired expiry_;  // null until it is needed
 };
 
-// A few seconds of the background check of one target (docs/internals/protocols/copy_check.md).
+// A few seconds of the background check of one target (docs/design/replication.md#checking-the-copy).
 struct CheckStep {
   // Advances `state` and `usage`, also if it fails; `state` then has the error.
   void Run();

@@ -13,7 +13,7 @@
 
 namespace ballast::replication {
 
-// What the checks of one target have found (docs/internals/protocols/copy_check.md). Pure.
+// What the checks of one target have found (docs/design/replication.md#checking-the-copy). Pure.
 
 // Bytes of the version with this generation.
 struct DataRange {
@@ -95,7 +95,7 @@ struct CheckState {
   std::string unreachable;  // why the remote bucket could not be asked last time
 };
 
-// When the background check runs, and what it reads (docs/internals/protocols/copy_check.md). Pure.
+// When the background check runs, and what it reads (docs/design/replication.md#checking-the-copy). Pure.
 
 // What the checks of a destination have used in the current interval.
 struct CheckUsage {

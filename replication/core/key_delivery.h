@@ -13,7 +13,7 @@ struct KeyOutcome {
   absl::Status error;  // one of KeyStores, or FAILED_PRECONDITION
 };
 
-// One attempt to deliver a pending key (docs/internals/protocols/delivery.md). Deterministic; it acts only through
+// One attempt to deliver a pending key (docs/design/replication.md#delivery). Deterministic; it acts only through
 // `stores`, and keeps nothing for the next attempt.
 //
 // Guarantees, also if an earlier attempt stopped at any point, or the source was restored: no entry is sent twice,

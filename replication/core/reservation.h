@@ -18,7 +18,7 @@
 namespace ballast::replication {
 
 // An endpoint's side of the reservation of one target in one master group, with the keys that it has fetched
-// (docs/internals/protocols/replication.md#reservations). Pure.
+// (docs/design/replication.md#reservations). Pure.
 class Reservation {
  public:
   // Whether it was ever granted.

@@ -9,7 +9,7 @@
 #include "catalog/buckets/buckets.h"
 #include "client/public/client.h"
 
-// Where a bucket was imported from (docs/internals/formats/recovery_files.md). Replication to that store may replace
+// Where a bucket was imported from (replication/FORMATS.md). Replication to that store may replace
 // what the import has copied, although the imported objects have been overwritten since. Failure: as client::Records.
 
 namespace ballast::replication {

@@ -19,7 +19,7 @@
 
 namespace ballast::replication {
 
-// What a pending key's `upload` says (docs/internals/protocols/delivery.md). Empty if it is of another remote bucket.
+// What a pending key's `upload` says (docs/design/replication.md#delivery). Empty if it is of another remote bucket.
 struct LoggedUpload {
   static LoggedUpload Parse(const std::string& text, const std::string& bucket_id);
 

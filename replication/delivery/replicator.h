@@ -8,7 +8,7 @@
 
 namespace ballast::replication {
 
-// Delivers what the shards have recorded for other stores (docs/internals/protocols/delivery.md). One thread polls
+// Delivers what the shards have recorded for other stores (docs/design/replication.md#delivery). One thread polls
 // the master groups, and starts a Lane for each group and target that has pending keys. Any number of endpoints
 // may run one. The destructor interrupts the transfers, and acknowledges what has arrived.
 class Replicator {

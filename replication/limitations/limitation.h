@@ -11,7 +11,7 @@
 
 namespace ballast::replication {
 
-// What other stores may lack (docs/internals/protocols/delivery.md#limitations). Pure.
+// What other stores may lack (docs/design/replication.md#delivery). Pure.
 
 enum class Limitation {
   kVersions,

@@ -38,7 +38,7 @@ absl::StatusOr<s3::importer::StoreReply> ReadVersioning(s3::importer::Store& sto
                                                         const s3::importer::StoreRequest& bucket);
 
 // What each destination lacks, and what was left out of each remote bucket
-// (docs/internals/formats/replication_records.md#limitations). Failure: the client's.
+// (replication/FORMATS.md#limitations). Failure: the client's.
 
 inline constexpr char kLimitationsDirectory[] = "s3/limitations";
 

@@ -20,7 +20,7 @@
 
 namespace ballast::recovery {
 
-// The names and contents of recovery files (docs/internals/formats/recovery_files.md). No I/O.
+// The names and contents of recovery files (replication/FORMATS.md). No I/O.
 
 using v1::recovery_log::BucketCopy;
 using v1::recovery_log::Catalog;

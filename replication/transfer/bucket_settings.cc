@@ -33,7 +33,7 @@ namespace {
 using setting::Import;
 
 // A bucket's setting that an import has set follows the source in later runs, until somebody changes it
-// at the destination (docs/internals/formats/origin_records.md). Documents are translated ones.
+// at the destination (catalog/FORMATS.md). Documents are translated ones.
 
 // Beside the digest of what an import has set, each setting has one of what the source had at the last run.
 constexpr char kSeenPrefix[] = "source's ";

@@ -77,7 +77,7 @@ absl::StatusOr<Uploaded> SendUpload(Store& destination, const Upload& upload);
 // If-Match on the destination's newest entry, which may be null; If-None-Match unless that is a version.
 Headers ConditionOn(const Entry* current);
 
-// What lets a later attempt continue an upload (docs/internals/protocols/delivery.md#resuming).
+// What lets a later attempt continue an upload (docs/design/replication.md#delivery).
 
 // A larger object is sent in parts, even if it was stored by one PUT.
 inline constexpr uint64_t kUnsplitBytesMax = MiB(32);

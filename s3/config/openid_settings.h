@@ -15,7 +15,7 @@
 #include "common/env/periodic_job.h"
 #include "s3/integrations/oidc/provider.h"
 
-// OpenID providers that MinIO's environment variables describe (docs/s3/openid.md).
+// OpenID providers that MinIO's environment variables describe (docs/s3/sso.md#openid-connect).
 
 namespace ballast::v1 {
 class ListNodesResponse;
@@ -48,7 +48,7 @@ absl::Status ApplyOpenIdSettings(const OpenIdSettings& settings, const std::stri
                                  client::Client& client, std::unique_ptr<PeriodicJob>& retry);
 
 // The flags that make the API server of this pod's cluster an OpenID provider
-// (docs/s3/service_accounts.md).
+// (docs/s3/sso.md#kubernetes-service-accounts).
 struct ServiceAccountFlags {
   std::vector<std::string> rules;
   std::string audience = "ballast";

@@ -110,7 +110,7 @@ class BrokerPool {
   std::map<std::string, SteadyTime> logged_ ABSL_GUARDED_BY(mu_);
 };
 
-// Delivers a group's events that `fetch` selects to their broker (docs/internals/protocols/events.md#brokers), until none
+// Delivers a group's events that `fetch` selects to their broker, until none
 // is left for this endpoint, or until `stop`. Only confirmed events are removed. Returns whether there were any.
 bool DeliverToBroker(client::Client& client, BrokerPool& pool, GroupId group,
                      const v1::FetchEventsRequest& fetch, client::Cancellation& stop);

@@ -81,7 +81,7 @@ absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std:
 
 struct Webhook;
 
-// The JSON body that reports one event (docs/s3/notifications.md#the-request). Pure.
+// The JSON body that reports one event (docs/s3/notifications.md#write-a-receiver). Pure.
 std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format);
 
 // The same for a webhook. The sequencers of one from MinIO's settings are above those that MinIO sent.

@@ -21,7 +21,7 @@
 
 namespace ballast::s3 {
 
-// Delivers the events that the shards have queued (docs/internals/protocols/events.md). One thread polls the
+// Delivers the events that the shards have queued. One thread polls the
 // groups, and each queue has a thread for every group that holds events for it (a broker's up to four), and another
 // for retries. So neither a dead target, a dead group nor a failing event stops the others.
 //

@@ -69,7 +69,7 @@ class ReadQueue {
 };
 
 // Sends what one endpoint reports without a log entry: the s3:ObjectAccessed events
-// (docs/s3/notifications.md#reads) and the audit entries. Thread-safe. The arguments outlive it.
+// (docs/s3/notifications.md#choose-the-events) and the audit entries. Thread-safe. The arguments outlive it.
 class ReadEvents {
  public:
   ReadEvents(client::Client& client, Notifier& notifier) : client_(client), notifier_(notifier) {}

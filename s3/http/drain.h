@@ -33,7 +33,7 @@ struct DrainTimes {
   absl::Duration timeout = absl::Seconds(25);   // from then on, for the requests in flight
 };
 
-// Takes the ports of a process out of service together (docs/operations/stopping.md). It begins with
+// Takes the ports of a process out of service together (docs/operations/cluster.md#planned-maintenance). It begins with
 // the first Advance and cannot be undone. Thread-safe; the ports outlive it.
 class Drain {
  public:

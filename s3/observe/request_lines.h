@@ -12,7 +12,7 @@
 
 namespace ballast::s3 {
 
-// The JSON lines of the access log, the audit log and traces; docs/operations/logging.md has their fields.
+// The JSON lines of the access log, the audit log and traces; docs/operations/monitoring.md#logs-and-traces has their fields.
 // Pure. Every line is valid JSON and UTF-8, has no control characters, and ends with a newline.
 
 // The operation of a request for the trace stream.
@@ -29,7 +29,7 @@ bool IsAudited(const RequestRecord& record);
 std::string RequestLine(const RequestRecord& record);
 std::string LostLinesLine(absl::Time now, uint64_t count);
 
-// The JSON entries of a request for an audit webhook (docs/s3/minio_config.md#audit-webhooks): one, unless its list of
+// The JSON entries of a request for an audit webhook (docs/s3/minio_admin.md#audit-webhooks): one, unless its list of
 // objects is too long for a queued event. Pure.
 std::vector<std::string> MinioAuditEntries(const RequestRecord& record,
                                            const std::string& deployment_id);

@@ -20,7 +20,7 @@
 
 namespace ballast::shardctl {
 
-// The leader's part in giving an open cluster its sealing key (docs/internals/protocols/key_rotation.md). The key is
+// The leader's part in giving an open cluster its sealing key. The key is
 // used only once a majority of the voters has stored it, so it survives whatever the log survives. Not thread-safe.
 class FirstSealingKey {
  public:

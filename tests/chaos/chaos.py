@@ -245,7 +245,7 @@ def check_in_the_end(chaos, workload, patience, leave_surplus):
             [key.name for key in workload.keys if None not in key.may_be]))
 
     # Servers that were replaced never come back: an operator says so, where masters would wait for them
-    # before they repair more than last copies (docs/internals/protocols/healing.md).
+    # before they repair more than last copies (docs/design/repair.md#re-replication).
     ballast("repair", "all", "--timeout", "60s")
     begin = time.monotonic()
     for what, finds in (("fsck", fsck), ("fsck --deep", lambda: fsck(*deep)), ("disks", disks)):

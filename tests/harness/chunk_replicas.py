@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds the replicas in a chunk server's directory, in chunk files and in containers (docs/internals/formats)."""
+"""Finds the replicas in a chunk server's chunk files and containers (services/chunkserver/FORMATS.md)."""
 
 import contextlib
 import os

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The keys of a test's own cluster, read as docs/internals/formats describes them, to check what they still open."""
+"""The keys of a test's own cluster, read as common/security/FORMATS.md says, to check what they still open."""
 
 import base64
 import hashlib

@@ -3,14 +3,15 @@
 
 import re
 
-TASK_DIRECTORIES = ("docs/start/", "docs/s3/", "docs/operations/")
-# These describe or size something, and have no procedure to begin with.
-BACKGROUND_PAGES = {f"docs/operations/{name}.md"
-                    for name in ("copysets", "directories", "host", "large_clusters", "scale")}
+WORDS_MAX = 85_000  # of all pages under docs/
+README_WORDS_MAX = 450
+
+TASK_DIRECTORIES = ("docs/start/", "docs/s3/", "docs/operations/", "docs/recover/")
+# These explain or compare something, and have no procedure to begin with.
+BACKGROUND_PAGES = {"docs/start/concepts.md", "docs/recover/choosing.md"}
 INTRODUCTION_WORDS_MAX = 60
 
-MAY_NAME_VERSIONS = ("docs/internals/", "docs/ARCHITECTURE.md", "docs/operations/upgrading.md",
-                     "docs/reference/performance.md")  # labels each figure with the version that was measured
+MAY_NAME_VERSIONS = ("docs/design/", "docs/ARCHITECTURE.md", "docs/operations/upgrading.md")
 # A number counts after a word that can introduce a version, unless a unit or the end of a range follows.
 VERSION = re.compile(
     r"\bfeature\s+levels?\b|"

@@ -133,6 +133,11 @@ class TidyTest(unittest.TestCase):
         self.check(lambda path, text: rules.links(path, text, exists, read),
                    [f for f in FILES if f.endswith(".md")])
 
+    def test_the_manual_is_short(self):
+        pages = [f for f in FILES if f.startswith("docs/") and f.endswith(".md")]
+        self.assertLessEqual(sum(len(read(page).split()) for page in pages), manual.WORDS_MAX)
+        self.assertLessEqual(len(read("README.md").split()), manual.README_WORDS_MAX)
+
     def test_task_pages_begin_with_commands(self):
         self.check(manual.begins_with_commands, [f for f in FILES if f.endswith(".md")])
 
@@ -142,13 +147,6 @@ class TidyTest(unittest.TestCase):
     def test_documents_that_are_named_exist(self):
         self.check(lambda path, text: rules.mentioned_documents(path, text, exists),
                    [f for f in FILES if is_text(f) and not f.startswith(SELF)])
-
-    def test_every_reason_is_documented(self):
-        reasons = set(re.findall(r"^\s+REASON_(\w+)\s*=\s*[1-9]", read("protos/errors.proto"), re.M))
-        self.assertGreater(len(reasons), 20)
-        page = read("docs/internals/protocols/errors.md")
-        documented = set(re.findall(r"\b(?:REASON_)?([A-Z][A-Z_]+)\b", page))
-        self.assertEqual(sorted(reasons - documented), [], "not in docs/internals/protocols/errors.md")
 
 
 class PlantedViolationsTest(unittest.TestCase):

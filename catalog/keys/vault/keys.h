@@ -24,7 +24,7 @@
 
 namespace ballast::s3::vault {
 
-// How long an endpoint uses a key that Vault has opened (docs/s3/vault.md#the-cache). Pure.
+// How long an endpoint uses a key that Vault has opened (docs/s3/encryption.md#when-vault-is-down). Pure.
 
 struct Lease {
   std::string wrapped;

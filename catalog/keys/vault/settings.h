@@ -8,7 +8,7 @@
 #include "absl/time/time.h"
 #include "catalog/config/minio_config.h"
 
-// The entries kms_vault[:NAME] of the configuration (docs/s3/vault.md#settings). Pure.
+// The entries kms_vault[:NAME] of the configuration (docs/s3/encryption.md#vault-settings). Pure.
 
 namespace ballast::s3::vault {
 

@@ -37,7 +37,7 @@ struct VaultAccess {
 std::vector<std::string> FindVaultOrigins(FileSystem& fs,
                                           const std::vector<std::string>& directories);
 
-// Wrapping keys that Vault's transit engine protects (docs/operations/key_wrapping.md). Fails as
+// Wrapping keys that Vault's transit engine protects (docs/operations/security.md#protect-stolen-disks). Fails as
 // s3::vault::Transit, and with INVALID_ARGUMENT for the settings. Not thread-safe.
 class VaultWrapping {
  public:

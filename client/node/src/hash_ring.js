@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 "use strict";
-// Consistent hashing, as docs/internals/protocols/hash_ring.md specifies it.
+// Consistent hashing, as docs/reference/clients.md#route-keys-in-a-pool specifies it.
 
 const { xxh64 } = require("./checksums");
 const { checkWholeNumbers, invalidArgument } = require("./errors");

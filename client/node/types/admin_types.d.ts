@@ -872,7 +872,7 @@ export interface ChunkExplanationReplica {
   standing: string;
 }
 
-/** The store's wall clock, and the expiry that waits for it (docs/operations/clock.md). */
+/** The store's wall clock, and the expiry that waits for it (docs/operations/README.md#clock). */
 export interface ClockState {
   /** of the masters' leader whose clock is furthest ahead */
   unix_ms: number;
@@ -1364,7 +1364,7 @@ export interface ExplainAccessResponse {
   action: string;
   /** an ARN */
   resource: string;
-  /** docs/s3/access.md lists them */
+  /** the kind of rule that decided (kBasisTexts in catalog/policy/evaluator.cc) */
   basis: string;
   reason: string;
   /** that decided, if any */
@@ -2934,7 +2934,7 @@ export interface OpenIdProvider {
   service_accounts: string[];
 }
 
-/** Digests of the values that a source has supplied (docs/internals/formats/origin_records.md). */
+/** Digests of the values that a source has supplied (catalog/FORMATS.md). */
 export interface OriginEntry {
   /** a kind, a space and a name, such as "user alice" */
   name: string;
@@ -2942,7 +2942,7 @@ export interface OriginEntry {
   digests: string;
 }
 
-/** Digests of the values that a source has supplied (docs/internals/formats/origin_records.md). */
+/** Digests of the values that a source has supplied (catalog/FORMATS.md). */
 export interface OriginEntryInput {
   /** a kind, a space and a name, such as "user alice" */
   name?: string;
@@ -3370,7 +3370,7 @@ export interface RecordOriginResponse {
   entries: OriginEntry[];
 }
 
-/** What the store survives now (docs/operations/status.md). */
+/** What the store survives now (docs/recover/findings.md). */
 export interface Redundancy {
   /** `headline` and `details` in one line */
   summary: string;
@@ -3828,8 +3828,8 @@ export interface RotateKeysRequest {
 }
 
 /**
- * What servers do in each phase of a rotation (docs/internals/protocols/key_rotation.md). A phase ends when all
- * have reported it. Stable numbers: they are stored.
+ * What servers do in each phase of a rotation. A phase ends when all have reported it. Stable numbers: they are
+ * stored.
  */
 export type RotationPhase =
   /** no rotation is in progress */
@@ -4238,8 +4238,8 @@ export interface Snapshot {
 }
 
 /**
- * What the store holds (docs/operations/space.md). Sizes are those of one copy before compression, as in Bucket.
- * The store's own records are not counted.
+ * What the store holds (docs/operations/redundancy.md#space). Sizes are those of one copy before compression, as in
+ * Bucket. The store's own records are not counted.
  */
 export interface Space {
   /** absent if they could not be listed in time */
@@ -4334,7 +4334,7 @@ export interface SwitchProgressUnsentWrite {
   id: string;
 }
 
-/** What a store records of its role (docs/internals/formats/standby_records.md). */
+/** What a store records of its role (replication/FORMATS.md). */
 export interface SwitchRecord {
   phase: SwitchRecordPhase;
   /** grows with each step */
@@ -4454,7 +4454,7 @@ export interface TraceRequest {
   all_nodes?: boolean;
 }
 
-/** A line of the access log (docs/operations/logging.md). */
+/** A line of the access log (docs/operations/monitoring.md#logs-and-traces). */
 export interface TraceResponse {
   time: string;
   /** "request", "lines_lost" with `count`, or "keepalive" */

@@ -16,7 +16,7 @@ namespace ballast {
 // Failures are logged once and otherwise ignored: a read-only disk can still serve its data.
 void MakeTreePrivate(const std::string& path);
 
-// For directories, what WriteFileAtomically is for files (docs/internals/removals.md).
+// For directories, what WriteFileAtomically is for files (tests/tidy/removals.md).
 
 // Moves `next`, which is complete and durable, to `target`, and what was there to `former`. Deletes
 // nothing, and is durable on return. After a crash `target` may be absent until the call is repeated;

@@ -277,7 +277,7 @@ void RaftLog::OnLostNotice(NodeId from, const ReadContext& asks, const LostNotic
 }
 
 // Room on the disk: the reserve, what is refused when it cannot be kept, and waiting when even that
-// is used up. docs/internals/formats/raft_storage.md says what is promised.
+// is used up. common/raft/FORMATS.md says what is promised.
 
 namespace {
 

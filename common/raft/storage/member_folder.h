@@ -24,7 +24,7 @@
 
 namespace ballast {
 
-// Formats of a member's directory (docs/internals/formats/master_folder.md). Releases without feature levels
+// Formats of a member's directory (common/raft/FORMATS.md). Releases without feature levels
 // write and open only the legacy format. No release wrote format 2.
 inline constexpr uint32_t kMemberFormatLegacy = 1;
 inline constexpr uint32_t kMemberFormatCurrent = 3;

@@ -46,7 +46,7 @@ struct Founding {
   friend bool operator==(const Founding&, const Founding&) = default;
 };
 
-// What a voter's disk says of it; docs/internals/formats/raft_storage.md has the bytes.
+// What a voter's disk says of it; common/raft/FORMATS.md has the bytes.
 struct VoterRecord {
   VoterRecord() {}
   explicit VoterRecord(uint64_t folder) : incarnation(folder) {}  // a newcomer

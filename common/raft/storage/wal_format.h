@@ -12,7 +12,7 @@
 #include "absl/strings/string_view.h"
 #include "common/raft/storage/log_cache.h"
 
-// Bytes of the write-ahead log, both directions, pure. docs/internals/formats/raft_storage.md is the
+// Bytes of the write-ahead log, both directions, pure. common/raft/FORMATS.md is the
 // specification; a change of anything here is a new kWalVersion.
 
 namespace ballast {

@@ -16,7 +16,7 @@
 
 namespace ballast {
 
-// The framing of the bulk transport (docs/internals/protocols/bulk_transport.md).
+// The framing of the bulk transport (common/rpc/bulk/FORMATS.md).
 
 // The client sends one of these, and the server repeats it. The first letter says whether TLS follows.
 inline constexpr absl::string_view kBulkTlsGreeting = "BALLAST1";

@@ -10,7 +10,7 @@
 #include "common/rpc/trust/process_security.h"
 #include "common/security/certificates.h"
 
-// Who may call which method (docs/reference/grpc.md). Pure.
+// Who may call which method (docs/reference/clients.md#calling-rpcs). Pure.
 
 namespace ballast {
 

@@ -12,7 +12,7 @@
 #include "common/types/ids.h"
 #include "protos/common.pb.h"
 
-// Small chunks that share parity chunks (docs/internals/formats/bundle.md). Part of the stored format. Pure.
+// Small chunks that share parity chunks (common/types/chunks/FORMATS.md). Part of the stored format. Pure.
 namespace ballast {
 
 constexpr uint32_t BundleTrailerBytes(uint32_t members) { return 16 * members + 24; }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The stored form of a compressed chunk: independent frames, then their index
-// (docs/internals/formats/compressed_chunk.md). All of it is thread-safe.
+// (common/types/chunks/FORMATS.md). All of it is thread-safe.
 #pragma once
 
 #include <cstdint>

@@ -10,7 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "common/types/limits.h"
 
-// The shape of a stripe (docs/internals/formats/stripe.md). Part of the stored format. Pure.
+// The shape of a stripe (common/types/chunks/FORMATS.md). Part of the stored format. Pure.
 namespace ballast {
 
 // k data fragments and m parity fragments. The default, 1+0, is a replicated chunk.

@@ -8,7 +8,7 @@
 #include "common/types/cluster/server_place.h"
 #include "protos/protection.pb.h"
 
-// The automatic erasure profiles (docs/operations/erasure.md). Pure.
+// The automatic erasure profiles (docs/operations/redundancy.md#erasure-coding). Pure.
 // In the arguments, no domain is empty and no capacity is 0.
 namespace ballast {
 

@@ -12,7 +12,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 
-// What masters and endpoints share of docs/internals/protocols/downtime.md.
+// What masters and endpoints know of the time during which the store was off.
 
 namespace ballast {
 

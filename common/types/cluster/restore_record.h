@@ -11,7 +11,7 @@
 #include "common/types/objects/key.h"
 
 // What ends all sessions when a store returns to earlier metadata, which does not know which of them
-// were ended since (docs/internals/formats/start_records.md#restore). Pure.
+// were ended since (programs/ballastd/FORMATS.md#restore). Pure.
 
 namespace ballast {
 

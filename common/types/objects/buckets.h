@@ -11,7 +11,7 @@
 
 namespace ballast {
 
-// What masters and clients know of buckets and versions (docs/internals/protocols/versions.md).
+// What masters and clients know of buckets and versions.
 
 // The text before the first slash; empty if there is none.
 inline absl::string_view BucketOfKey(absl::string_view key) {
@@ -30,7 +30,7 @@ std::string VersionIdText(uint64_t version_id);
 std::optional<uint64_t> ParseVersionId(absl::string_view text);
 
 // In replication, this stands for all keys that are in no bucket and are not reserved
-// (docs/internals/protocols/replication.md#objects-without-a-bucket). No bucket can have the name.
+// (docs/design/replication.md#pending-keys). No bucket can have the name.
 inline constexpr char kUnbucketed[] = ".unbucketed";
 
 // What precedes an object's name in its key.

@@ -11,7 +11,7 @@
 
 namespace ballast {
 
-// What masters and endpoints know of bucket notifications (docs/internals/protocols/events.md).
+// What masters and endpoints know of bucket notifications.
 
 // Of one bucket. Part of what the log means.
 inline constexpr size_t kSubscriptionsMax = 100;
@@ -51,7 +51,7 @@ inline bool IsEventQueueName(absl::string_view name) {
 }
 
 // The times on which masters and endpoints agree, so that one endpoint at a time writes a key to another store
-// (docs/internals/protocols/replication.md#reservations).
+// (docs/design/replication.md#reservations).
 
 // An endpoint counts from when it sent its last successful renewal. For so long it may write, and a later renewal in
 // another term or in the same term continues the reservation.

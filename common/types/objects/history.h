@@ -6,8 +6,8 @@
 
 #include "absl/strings/string_view.h"
 
-// What masters and endpoints know of undo, snapshots (docs/internals/protocols/history.md) and replication to
-// other stores (docs/internals/protocols/replication.md). The limits are part of what the log means.
+// What masters and endpoints know of undo, snapshots and replication to
+// other stores (docs/design/replication.md#pending-keys). The limits are part of what the log means.
 
 namespace ballast {
 

@@ -7,7 +7,7 @@
 
 #include "absl/strings/string_view.h"
 
-// How the two ends of a replication name an entry (docs/internals/protocols/delivery.md).
+// How the two ends of a replication name an entry (docs/design/replication.md#delivery).
 
 namespace ballast {
 

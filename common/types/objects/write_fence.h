@@ -11,7 +11,7 @@
 #include "common/types/limits.h"
 #include "protos/versions.pb.h"
 
-// What masters and clients know of the write fence (docs/internals/protocols/write_fence.md).
+// What masters and clients know of the write fence (docs/design/replication.md#switching-stores).
 // All of it is part of what the log means.
 
 namespace ballast {

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { test as base } from "./fixtures";
 import { programs } from "./store";
 
-const script = fileURLToPath(new URL("../../../tests/harness/service_process.py", import.meta.url));
+const script = fileURLToPath(new URL("service_process.py", import.meta.url));
 
 /** Calls a method of the server's class in tests/harness, or reads an attribute. */
 type Service = <Result = string>(member: string, ...values: unknown[]) => Promise<Result>;

@@ -37,7 +37,7 @@ ByteStream ReadContent(const Version& version, const Content& content, uint64_t 
                        uint64_t size_bytes);
 
 // MinIO's compression: S2, and the framed Snappy that it extends
-// (docs/internals/formats/minio_disk.md#compression). Pure.
+// (importer/minio/FORMATS.md#compression). Pure.
 
 // False if the block is malformed or has more than 4 MiB.
 [[nodiscard]] bool DecodeS2Block(absl::string_view block, std::string& out);

@@ -14,7 +14,7 @@
 
 namespace ballast::s3::importer::minio {
 
-// The keys that MinIO's master key wraps (docs/internals/formats/minio_disk.md#encryption).
+// The keys that MinIO's master key wraps (importer/minio/FORMATS.md#encryption).
 
 // The ErrorCodeOf a data key that MinIO's master key, or its Vault, is needed for and does not open.
 inline constexpr char kNeedsMasterKeyCode[] = "NeedsMinioMasterKey";
@@ -55,7 +55,7 @@ absl::StatusOr<SealedFile> OpenFileHeader(absl::string_view kms_secret_key, absl
 // Empty if it is malformed.
 std::string FromBase64(absl::string_view text);
 
-// MinIO's encrypted streams, DARE 2.0 (docs/internals/formats/minio_disk.md#encryption). Pure.
+// MinIO's encrypted streams, DARE 2.0 (importer/minio/FORMATS.md#encryption). Pure.
 
 inline constexpr size_t kCipherKeyBytes = 32;
 

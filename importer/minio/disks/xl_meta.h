@@ -15,7 +15,7 @@
 
 namespace ballast::s3::importer::minio {
 
-// The file xl.meta, with one disk's records of a key's versions (docs/internals/formats/minio_disk.md).
+// The file xl.meta, with one disk's records of a key's versions (importer/minio/FORMATS.md).
 // Pure.
 
 inline constexpr uint64_t kMetaFileBytesMax = MiB(256);

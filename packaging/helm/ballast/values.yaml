@@ -27,13 +27,13 @@ buckets: []
 # A user or key can take its secret from an existing Secret, with `secretKeyRef: {name: NAME, key: KEY}`.
 provision: {}
 
-# The store's own service account, for Vault's Kubernetes login (docs/operations/key_wrapping.md).
+# The store's own service account, for Vault's Kubernetes login (docs/operations/security.md#protect-stolen-disks).
 serviceAccount:
   name: ""  # empty: the store's name with `create`, and otherwise the namespace's default
   create: false
   mountToken: false
 
-# Pods that get S3 credentials from their service account (docs/s3/service_accounts.md).
+# Pods that get S3 credentials from their service account (docs/s3/sso.md#kubernetes-service-accounts).
 serviceAccountAccess:
   audience: ballast
   rules: []  # such as [{namespace: shop, name: web, policies: [readwrite]}]

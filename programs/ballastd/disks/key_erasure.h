@@ -19,7 +19,7 @@ absl::Status EraseTree(FileSystem& fs, const std::string& path);
 absl::Status EraseKeysAndBackups(FileSystem& fs, const std::string& disk);
 
 // Distinguishes a node whose removal has moved all its data from one that was locked out with it
-// (docs/internals/formats/security_directory.md). The Helm chart drops only a pod whose log has
+// (common/security/FORMATS.md). The Helm chart drops only a pod whose log has
 // the event ballastd.removal_complete.
 
 // For a node that was drained and then locked out. Logs the event, and records it where possible.

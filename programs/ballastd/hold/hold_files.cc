@@ -34,7 +34,7 @@ namespace {
 
 // A snapshot or an image of a disk equals its original in every byte, so only the machine that runs it
 // differs. A machine is known by the permanent addresses of its network adapters
-// (docs/internals/formats/start_records.md#restore). Both functions ignore errors.
+// (programs/ballastd/FORMATS.md#restore). Both functions ignore errors.
 
 using Addresses = std::set<std::string>;
 

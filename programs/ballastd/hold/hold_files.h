@@ -17,7 +17,7 @@
 
 namespace ballast::hold {
 
-// The formats of a hold (docs/internals/formats/file_holds.md), and the decisions of a start. Pure.
+// The formats of a hold (programs/ballastd/FORMATS.md), and the decisions of a start. Pure.
 
 // What tells a file from its copies.
 struct FileIdentity {
@@ -67,7 +67,7 @@ inline constexpr uint64_t kFreeBytesMin = uint64_t{16} << 20;
 // Whether holds that keep `kept_bytes` of deleted data on a disk must end so that writes continue.
 bool IsShortOfSpace(uint64_t capacity_bytes, uint64_t free_bytes, uint64_t kept_bytes);
 
-// The files that holds leave in a directory of ballastd (docs/internals/formats/file_holds.md).
+// The files that holds leave in a directory of ballastd (programs/ballastd/FORMATS.md).
 // All functions block on the machine's file system.
 
 inline constexpr char kHoldsName[] = "file-holds";

@@ -8,7 +8,7 @@
 #include "common/env/files/file_system.h"
 
 // Moves what a clone has of its original to DISK/clone.before-join-N, so that it joins like an empty
-// machine (docs/internals/formats/cloned_files.md). Nothing is deleted. All changes are durable on return.
+// machine (programs/ballastd/FORMATS.md). Nothing is deleted. All changes are durable on return.
 
 namespace ballast::standalone {
 

@@ -14,7 +14,7 @@
 
 namespace ballast::standalone {
 
-// What a start does for the directories of --metadata (docs/operations/metadata.md).
+// What a start does for the directories of --metadata (docs/operations/disks.md#metadata-on-ssds).
 
 using MetadataDirectories = std::vector<mirror::MetadataDirectory>;
 

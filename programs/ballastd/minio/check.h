@@ -14,13 +14,13 @@
 
 namespace ballast::standalone {
 
-// --minio-data check (docs/start/short_downtime.md#the-check). Prints the report, and returns the exit
+// --minio-data check (docs/start/from_minio.md#check-first). Prints the report, and returns the exit
 // status. Changes nothing. Requires: the process has no other thread.
 absl::StatusOr<int> RunMinioCheck(const Options& options, std::ostream& out);
 
 // Fits MinIO's data into the store.
 
-// Gives the store MinIO's parity if that is called for (docs/start/from_minio.md#space-and-parity),
+// Gives the store MinIO's parity if that is called for (docs/start/from_minio.md),
 // and checks the space. FAILED_PRECONDITION with the remedy; the errors of `forecast` and the client.
 absl::Status ArrangeSpace(Store& store, const ConversionFlags& flags,
                           const s3::importer::DiskSurvey& survey, bool has_consumed,

@@ -8,7 +8,7 @@
 #include "programs/ballastd/store.h"
 #include "s3/endpoint.h"
 
-// A node's part in the stored configuration (docs/s3/minio_config.md).
+// A node's part in the stored configuration (docs/s3/minio_admin.md#configuration).
 
 namespace ballast::standalone {
 

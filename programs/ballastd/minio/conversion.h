@@ -50,7 +50,7 @@ struct ConversionFlags {
 };
 
 // Converts MinIO's data at the first start on its disks (docs/start/from_minio.md). The state is a record in
-// the store (docs/internals/formats/start_records.md), so the process may be killed at any step. Not
+// the store (programs/ballastd/FORMATS.md), so the process may be killed at any step. Not
 // thread-safe. Failures:
 //   FAILED_PRECONDITION   the conversion cannot begin or end as it is; the text has the remedy
 //   CANCELLED             a stop signal is pending

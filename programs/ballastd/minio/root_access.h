@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "client/public/client.h"
 
-// MinIO's `api root_access` (docs/start/from_minio.md#disabled-root-access). Its state is a start
+// MinIO's `api root_access` (docs/start/from_minio.md). Its state is a start
 // record, and it acts through the keys' own status, which every endpoint obeys.
 
 namespace ballast::standalone {

@@ -23,7 +23,7 @@
 namespace ballast::standalone {
 
 // The access key that MINIO_ROOT_USER and MINIO_ROOT_PASSWORD describe. A record says which key that is,
-// and what each node's variables were at its last start (docs/internals/formats/start_records.md).
+// and what each node's variables were at its last start (programs/ballastd/FORMATS.md).
 
 // If this node's variables have changed, creates or updates the key, and removes the previous root key.
 // A node whose variables are as before never undoes another node's change, and does not bring back a
@@ -40,7 +40,7 @@ absl::StatusOr<std::string> RecordedRootKeyId(client::Client& client);
 // Precedes a store's first key, so that it is not taken for the root key of an earlier release. Idempotent.
 absl::Status BeginRootKeyRecord(client::Client& client);
 
-// What the conversion has left on MinIO's disks (docs/start/from_minio.md#skipped-data), as a start
+// What the conversion has left on MinIO's disks (docs/start/from_minio.md), as a start
 // record. An item leaves it only when the store is seen to have it, whichever tool has imported it.
 
 enum class SkipOrigin {

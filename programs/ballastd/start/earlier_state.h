@@ -16,7 +16,7 @@ namespace ballast::standalone {
 
 // A start from metadata that may lack acknowledged changes ends all sessions, because it does not
 // know which of them were ended, and makes the store an unconfirmed copy
-// (docs/internals/formats/start_records.md#restore).
+// (programs/ballastd/FORMATS.md#restore).
 
 // Makes every start end the sessions, until one has succeeded in that.
 void RememberEarlierState(const std::vector<std::string>& directories);
@@ -31,8 +31,7 @@ bool DetectEarlierState(FileSystem& fs, const Survey& survey,
 std::unique_ptr<PeriodicJob> EndEarlierSessions(Store& store, bool is_copy,
                                                 std::vector<std::string>& notes);
 
-// Keeps the age of copied or stale directories from counting as downtime
-// (docs/internals/protocols/downtime.md#old-copies).
+// Keeps the age of copied or stale directories from counting as downtime.
 
 // If it is one, the master treats it so until RecordOldCopy. Requires: the master has not started.
 bool DetectOldCopy(const Survey& survey, bool rolled_back);

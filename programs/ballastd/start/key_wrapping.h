@@ -15,7 +15,7 @@
 
 namespace ballast::standalone {
 
-// Which key encrypts this node's key files (docs/operations/key_wrapping.md). Without
+// Which key encrypts this node's key files (docs/operations/security.md#protect-stolen-disks). Without
 // --sealing-key-wrap they stay as they are, and MINIO_KMS_SECRET_KEY applies only to a store that is
 // created or converted with it: setting it later must not bind a store to a mistyped key.
 

@@ -12,7 +12,7 @@
 namespace ballast::standalone {
 
 // What one start of ballastd leaves for later ones, on any node: an object below kReservedPrefix, as a JSON
-// object of strings (docs/internals/formats/start_records.md). It is part of the metadata and its backups.
+// object of strings (programs/ballastd/FORMATS.md). It is part of the metadata and its backups.
 struct StartRecord {
   std::string name;
   std::map<std::string, std::string> fields;

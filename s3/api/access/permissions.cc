@@ -455,7 +455,7 @@ bool IsCallersBucket(const Call& call, const Bucket& bucket) {
 
 namespace {
 
-// See docs/internals/formats/start_records.md. A damaged record opens nothing.
+// See programs/ballastd/FORMATS.md. A damaged record opens nothing.
 absl::StatusOr<bool> ReplacesMinio(client::Client& client) {
   const client::Records records(client, "start");
   const absl::StatusOr<client::Records::Record> root = records.Read("root_key");

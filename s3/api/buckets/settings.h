@@ -21,7 +21,7 @@ absl::Status PutBucketNotification(Call& call);
 void AddEventOrigin(const Call& call, std::optional<v1::NewVersion>& version,
                     v1::EventType type = v1::EVENT_TYPE_UNSPECIFIED);
 
-// The operations on a bucket's replication (docs/reference/replication.md).
+// The operations on a bucket's replication (docs/recover/replication.md).
 
 absl::Status GetBucketReplication(Call& call);
 absl::Status PutBucketReplication(Call& call);

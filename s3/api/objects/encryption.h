@@ -98,7 +98,7 @@ absl::StatusOr<std::optional<DataKey>> OpenPartKey(Call& call, const v1::UploadI
 // InvalidRequest for an unencrypted upload in a bucket that has gained a default.
 absl::Status CheckUploadEncryption(const Call& call, const v1::UploadInfo& upload);
 
-// Connects the bytes and digests of objects to their data keys (docs/internals/formats/encrypted_object.md).
+// Connects the bytes and digests of objects to their data keys (catalog/FORMATS.md).
 
 // `plain`, which is read once, as one segment. `part_number` is 0 outside an upload.
 std::unique_ptr<client::Source> MakeEncryptingSource(std::unique_ptr<client::Source> plain,

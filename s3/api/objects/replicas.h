@@ -70,7 +70,7 @@ std::string FindVersionId(Call& call, uint64_t version_id);
 // an id that can be kept. AccessDenied.
 absl::StatusOr<std::string> RequestedKeptId(Call& call);
 
-// The operations by which a source deletes replicas and reports its progress (docs/internals/protocols/delivery.md).
+// The operations by which a source deletes replicas and reports its progress (docs/design/replication.md#delivery).
 
 namespace param {
 

@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "catalog/config/minio_config.h"
 
-// The entries notify_kafka and notify_amqp (docs/s3/brokers.md). Pure.
+// The entries notify_kafka and notify_amqp (docs/s3/notifications.md#kafka-and-amqp). Pure.
 
 namespace ballast::s3::brokers {
 

@@ -13,7 +13,7 @@
 
 namespace ballast::s3::ldap {
 
-// A user of the directory, and the stored user that stands for it (docs/internals/formats/ldap.md).
+// A user of the directory, and the stored user that stands for it (catalog/FORMATS.md).
 // Pure.
 
 // User::provider. No OpenID provider can have this name.

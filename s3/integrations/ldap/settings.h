@@ -20,7 +20,7 @@ struct Server {
   bool operator==(const Server&) const = default;
 };
 
-// See docs/s3/ldap.md.
+// See docs/s3/sso.md#ldap-and-active-directory.
 struct Settings {
   enum class Transport { kTls, kStartTls, kPlain };
 

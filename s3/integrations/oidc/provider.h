@@ -12,7 +12,7 @@
 
 namespace ballast::s3::oidc {
 
-// The settings of an OpenID provider (docs/s3/openid.md). Pure.
+// The settings of an OpenID provider (docs/s3/sso.md#openid-connect). Pure.
 
 inline constexpr size_t kProvidersMax = 32;
 inline constexpr char kDefaultPolicyClaim[] = "policy";

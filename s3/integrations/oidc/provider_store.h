@@ -30,7 +30,7 @@ struct StoredProvider {
   uint64_t generation = 0;
 };
 
-// The cluster's OpenID providers: one small object each (docs/internals/formats/openid.md). If the cluster has
+// The cluster's OpenID providers: one small object each (catalog/FORMATS.md). If the cluster has
 // a sealing key, the secrets are encrypted with it before they leave this process. Nothing is cached.
 //
 // Concurrency: thread-safe. Failure: the client's. A call that was interrupted is completed by repeating it.

@@ -9,7 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "s3/integrations/oidc/token.h"
 
-// The rights of Kubernetes service accounts (docs/s3/service_accounts.md). Pure.
+// The rights of Kubernetes service accounts (docs/s3/sso.md#kubernetes-service-accounts). Pure.
 
 namespace ballast::s3::oidc {
 

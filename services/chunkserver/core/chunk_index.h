@@ -128,7 +128,7 @@ class ChunkIndex {
 uint64_t ChunkFileBytesOnDisk(uint64_t length_bytes);
 
 // The file that holds one chunk: a header page, a page of block checksums, the data. The bytes are
-// fixed for ever by docs/internals/formats/chunk_file.md; this is its only implementation. Pure.
+// fixed for ever by services/chunkserver/FORMATS.md; this is its only implementation. Pure.
 
 inline constexpr uint32_t kChunkFormatVersion = 1;
 inline constexpr uint64_t kChunkHeaderBytes = KiB(4);

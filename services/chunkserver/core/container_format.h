@@ -22,7 +22,7 @@
 namespace ballast::chunkserver {
 
 // The file that holds many small chunks: a header, deletion marks, records, and an index once it is
-// sealed. docs/internals/formats/container_file.md specifies the bytes. Pure; decoders accept any input.
+// sealed. services/chunkserver/FORMATS.md specifies the bytes. Pure; decoders accept any input.
 
 // The longest chunk in a container of format 1. It is one block, so its checksum is also its only
 // block checksum.
@@ -136,7 +136,7 @@ ContainerScan ScanContainer(const ContainerKey& key, absl::string_view file);
 ContainerScan ScanContainerTail(const ContainerKey& key, absl::string_view tail,
                                 uint64_t begin_bytes);
 
-// The records of a label file (docs/internals/formats/stripe.md). Pure.
+// The records of a label file (services/chunkserver/FORMATS.md). Pure.
 
 inline constexpr size_t kLabelRecordBytes = 128;
 
@@ -153,7 +153,7 @@ ChunkHandle FragmentOfLabelRecord(absl::string_view record);
 std::optional<v1::StripeLabel> DecodeLabel(absl::string_view record);
 
 // The file that lists a store's chunks and containers: a header, and frames of entries that override
-// earlier ones. docs/internals/formats/chunk_index_file.md specifies the bytes. Pure; decoders accept any
+// earlier ones. services/chunkserver/FORMATS.md specifies the bytes. Pure; decoders accept any
 // input.
 
 inline constexpr uint64_t kIndexFileHeaderBytes = 64;

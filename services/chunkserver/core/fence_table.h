@@ -20,7 +20,7 @@ struct FencePair {
 };
 
 // Per shard the highest pair seen. A pair never goes down. Pure; its owner serialises and keeps the
-// encoded form on disk (docs/internals/formats/chunk_server_folder.md).
+// encoded form on disk (services/chunkserver/FORMATS.md).
 class FenceTable {
  public:
   // False if `pair` is below the highest seen for the shard: the command is from a deposed master.

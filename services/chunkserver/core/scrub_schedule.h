@@ -25,7 +25,7 @@ inline constexpr size_t kScrubBuckets = 256;
 // What reading a chunk costs, in bytes: finding a small one takes as long as reading so many.
 uint64_t ScrubCost(uint64_t length_bytes);
 
-// What of the schedule outlives a restart (docs/internals/formats/chunk_server_folder.md): the scrub clock,
+// What of the schedule outlives a restart (services/chunkserver/FORMATS.md): the scrub clock,
 // and for each of 256 buckets by the handle's last two digits a time at or before the oldest
 // verification of a chunk in it, so that a restart never makes a chunk look younger than it is.
 struct ScrubNote {

@@ -11,7 +11,7 @@
 namespace ballast::chunkserver {
 
 // A BulkHandler: one read or write of a client, with the rules, limits and errors of ReadChunk and
-// WriteChunk (docs/internals/protocols/bulk_transport.md). The calling thread waits for the disk, and
+// WriteChunk (common/rpc/bulk/FORMATS.md). The calling thread waits for the disk, and
 // holds one of the context's `bulk_slots` for each operation on it.
 bool ServeBulkRequest(DataContext& context, const std::shared_ptr<BulkCaller>& caller);
 

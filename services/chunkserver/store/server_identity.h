@@ -99,7 +99,7 @@ class ServerIdentity {
 };
 
 // The server's small files are text that a person can read, closed by a line with its checksum
-// (docs/internals/formats/chunk_server_folder.md).
+// (services/chunkserver/FORMATS.md).
 
 // `body`: a title line and further lines, each with its line feed.
 std::string SealText(absl::string_view body);

@@ -69,8 +69,7 @@ struct LivenessLimits {
 //   * With ticks on time, a silent server is dead within two ticks after its window.
 //   * At most one process holds a server id: see OnHeartbeat.
 //   * A server that has left is away after away_after of observed time, unless more than a third of
-//     those connected left within a window: see docs/internals/protocols/healing.md, "Last copies do not
-//     wait".
+//     those connected left within a window: see docs/design/repair.md#re-replication.
 //
 // Concurrency: none. Never fails; refusals are statuses.
 class Liveness {

@@ -17,8 +17,8 @@
 
 namespace ballast::master {
 
-// What a leader knows now of one replica of a chunk (docs/internals/protocols/moves.md: "Which replicas
-// count"). At most one of counts, expected, trimmed, damaged is true.
+// What a leader knows now of one replica of a chunk.
+// At most one of counts, expected, trimmed, damaged is true.
 struct ReplicaStatus {
   ServerIndex server;
   int position = -1;      // of its server in the ClusterView it was made with, if any

@@ -81,7 +81,7 @@ struct ChunkWrite {
 };
 
 // Decides whether a new chunk is safe enough, for placement, for sealing and for `ballast status`
-// (docs/internals/protocols/write_path.md#how-safe-a-write-must-be).
+// (docs/design/requests.md#how-safe-a-write-must-be).
 //
 // A chunk needs as many of its wanted replicas, in as many failure domains, as the servers that take
 // writes allow. What a client remembers never lowers that. A server on which a write has just failed

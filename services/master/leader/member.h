@@ -119,7 +119,7 @@ class Member final : public PlacementView {
 
 // The registry of chunk servers and the cluster's settings, as shardctl last told them, in a file of
 // the master's folder: a master that starts while shardctl is away goes on with them
-// (docs/internals/formats/master_folder.md). Blocking.
+// (services/master/FORMATS.md). Blocking.
 
 // Replaces the file; durable on return, and never torn.
 absl::Status WriteRegistryFile(FileSystem& fs, const std::string& path,

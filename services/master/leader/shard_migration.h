@@ -26,7 +26,7 @@ namespace ballast::master {
 class Leader;
 
 // Gives the shards that are leaving this group to those who fetch them: protos/internal/migration_service.proto
-// is the contract, docs/internals/protocols/shard_migration.md the protocol.
+// is the contract, docs/design/shard_migration.md the protocol.
 //
 // Guarantees: what FetchCommands calls frozen is all that was ever applied to the shard, whoever believes
 // to lead: the log has said so. Everything else is lost with the term, and the receiver begins anew.
@@ -92,7 +92,7 @@ class ShardSender {
 };
 
 // Fetches the shards that are on their way to this group, some at a time, each by itself, so that a group
-// that does not answer holds up only its own. docs/internals/protocols/shard_migration.md has the protocol.
+// that does not answer holds up only its own. docs/design/shard_migration.md has the protocol.
 //
 // What is to be done follows from the shards' states: whoever leads next goes on.
 // Concurrency: the leader's executor.

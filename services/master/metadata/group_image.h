@@ -9,7 +9,7 @@
 #include "protos/internal/master_log.pb.h"
 #include "services/master/metadata/objects/rule_table.h"
 
-// The records of the image "group" (docs/internals/formats/shared_rules.md).
+// The records of the image "group" (services/master/FORMATS.md).
 
 namespace ballast::master {
 

@@ -32,7 +32,7 @@ namespace ballast::master {
 //
 // Configurations. A shard that another group had is *incoming* until it has been received; one that
 // another group gets is *leaving*, and served here until that takes over
-// (docs/internals/protocols/shard_migration.md). One that nobody owns now is *frozen*: not served, nothing of it
+// (docs/design/shard_migration.md). One that nobody owns now is *frozen*: not served, nothing of it
 // garbage, all of it in its image; it is served again, as it was, when this group owns it again. A
 // shard that comes from nobody and was never here is empty. Whether a configuration is accepted
 // follows from the one before alone, not from the shards, so that any mix of images replays alike.

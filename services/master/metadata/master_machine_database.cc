@@ -255,7 +255,7 @@ mlog::Result MasterMachine::SetGroupRules(mlog::Command command, RaftIndex index
 namespace {
 
 // One line for each command or field added after level 13, such as {"Command.new_command", 15}.
-// See "Adding a command or field" in docs/internals/code_paths.md.
+// See "Adding a command or field" in docs/design/requests.md.
 std::vector<GatedField> GatedFields() {
   return {
       {"BucketRules.encrypted", 14},

@@ -12,7 +12,7 @@
 namespace ballast::master {
 
 // The undelivered events of one shard as logs and images below level 12 have them: in memory, in a queue for
-// each target (docs/internals/protocols/events.md). They are delivered once kStoredEvents has moved them.
+// each target. They are delivered once kStoredEvents has moved them.
 //
 // Invariant: no queue is empty. Concurrency: none.
 class EventQueues {

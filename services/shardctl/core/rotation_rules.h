@@ -12,8 +12,7 @@
 #include "protos/cluster_service.pb.h"
 #include "services/shardctl/core/cluster_rules.h"
 
-// How a rotation of the authority and the sealing key changes the cluster record
-// (docs/internals/protocols/key_rotation.md). Pure, as cluster_rules.h.
+// How a rotation of the authority and the sealing key changes the cluster record. Pure, as cluster_rules.h.
 //
 // It assumes that others know the old authority's key and the old sealing key. A phase ends only
 // when every unrevoked server has reported it, so two servers are at most one phase apart.

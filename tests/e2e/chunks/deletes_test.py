@@ -16,7 +16,7 @@ os.environ.update(CHUNK_FILES)
 
 MB = 1_000_000
 SECONDS = 120  # for a busy machine
-CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
+CHUNK_DATA_OFFSET = 8192  # services/chunkserver/FORMATS.md
 
 
 def vanish(path):

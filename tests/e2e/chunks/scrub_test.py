@@ -12,7 +12,7 @@ os.environ.update(CHUNK_FILES)
 
 MIB = 1 << 20
 SECONDS = 60  # for a busy machine
-CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
+CHUNK_DATA_OFFSET = 8192  # services/chunkserver/FORMATS.md
 
 
 class ScrubTest(ClusterCase):

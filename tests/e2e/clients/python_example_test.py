@@ -16,7 +16,7 @@ from python_case import EXAMPLE, PYTHON, ForkingPythonCase
 os.environ.update(CHUNK_FILES)
 
 MIB = 1 << 20
-CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
+CHUNK_DATA_OFFSET = 8192  # services/chunkserver/FORMATS.md
 
 
 class ExchangeTest(ForkingPythonCase):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Python example routes as docs/internals/protocols/hash_ring.md says, by its test vectors. Run by Debian's
+"""The Python example routes as docs/reference/clients.md says, by its test vectors. Run by Debian's
 Python."""
 
 import sys

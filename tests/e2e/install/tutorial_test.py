@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the commands that the tutorial, the README and the pages on backups and the separate programs print.
 
-A page marks a block for a test with a word after the language, as in ```sh tutorial. The tests start the servers
-themselves, on free ports, where the pages use ./dev.
+The tests start the servers themselves, on free ports, where the pages use ./dev.
 """
 
 import os
@@ -14,13 +13,8 @@ import sys
 import unittest
 
 from cluster_case import BINARIES, CALL_SECONDS, TOP, ClusterCase, full_only, poll_until
+from manual_blocks import marked
 from store_case import BALLASTD, StoreCase
-
-
-def commands(page, word):
-    blocks = re.findall(rf"^```sh {word}\n(.*?)^```$", (TOP / page).read_text(), re.M | re.S)
-    assert blocks, f"{page} has no block marked {word}"
-    return "".join(blocks)
 
 
 def run_script(script, environment):
@@ -35,10 +29,10 @@ class BallastdPagesTest(StoreCase):
 
     def test_every_command_of_the_tutorial_works(self):
         page = "docs/start/tutorial.md"
-        self.start("bash", "-c", commands(page, "serve").replace("./dev serve", "exec ballastd"))
+        self.start("bash", "-c", marked(page, "serve").replace("./dev serve", "exec ballastd"))
         environment = {**self.environment, **{f"AWS_{name}": value for name, value in self.exported.items()}}
         environment["PATH"] = f"{BINARIES}:{os.environ['PATH']}"
-        *script, return_disk = commands(page, "tutorial").splitlines()
+        *script, return_disk = marked(page, "tutorial").splitlines()
 
         output = run_script("\n".join(script), environment)
         self.assertIn("any 2 directories", output.splitlines()[0])
@@ -54,7 +48,7 @@ class BallastdPagesTest(StoreCase):
             script = script.replace("EXPORTED_FILE", "usb/*").replace("FILE", "ballast.backup")
             self.call("bash", "-euxc", re.sub("/srv/|/mnt/|/var/backups/", "", script))
 
-        running, stopped, restarted = re.split(r"(?m)^systemctl .*", commands("docs/operations/backup.md", "backup"))
+        running, stopped, restarted = re.split(r"(?m)^systemctl .*", marked("docs/recover/backup.md", "backup"))
         self.start(BALLASTD, "disk1", "disk2", "--buckets", "photos", "--backup-interval", "1s", "--backup-keep", "999")
         key, content = (self.exported["ACCESS_KEY_ID"], self.exported["SECRET_ACCESS_KEY"]), os.urandom(100_000)
         self.s3().put_object(Bucket="photos", Key="a", Body=content)
@@ -63,7 +57,7 @@ class BallastdPagesTest(StoreCase):
         self.stop()
 
         run("rm -r disk?/{master,shardctl,mirror,security}")
-        run(commands("docs/operations/sealing_key.md", "restore") + stopped)
+        run(marked("docs/operations/security.md", "restore") + stopped)
         self.start(BALLASTD, "disk1", "disk2")
         run("until ballast status --check; do :; done" + restarted)  # the disks may not have reported yet
         self.assertEqual(self.s3(*key).get_object(Bucket="photos", Key="a")["Body"].read(), content)
@@ -74,19 +68,19 @@ class BallastdPagesTest(StoreCase):
         self.start(BALLASTD, "disk")
         environment = {**self.environment, **{f"AWS_{name}": value for name, value in self.exported.items()},
                        "PATH": os.environ["PATH"], "AWS_EC2_METADATA_DISABLED": "true"}
-        run_script(commands("README.md", "s3").replace("build/release/bin", shlex.quote(str(BINARIES))), environment)
+        run_script(marked("README.md", "s3").replace("build/release/bin", shlex.quote(str(BINARIES))), environment)
         stored = self.s3().get_object(Bucket="photos", Key="README.md")["Body"].read()
         self.assertEqual(stored, (TOP / "README.md").read_bytes())
 
     def test_the_gateway_prints_what_the_readme_shows(self):
-        shown = re.search(r"^```sh gateway\n.*?^```json\n(.*?)^```$", (TOP / "README.md").read_text(), re.M | re.S)
         environment = {**self.environment, "TMPDIR": str(self.scratch)}
-        self.assertEqual(run_script(commands("README.md", "gateway"), environment), shown[1])
+        self.assertEqual(run_script(marked("README.md", "gateway"), environment),
+                         marked("README.md", "gateway-output"))
 
     def test_the_readmes_grpc_client_reads_an_s3_object(self):
         self.start(BALLASTD, "disk", "--buckets", "photos")
         self.s3().put_object(Bucket="photos", Key="README.md", Body=b"stored through S3")
-        script = commands("README.md", "python").replace("./dev python", f"{shlex.quote(sys.executable)} -B")
+        script = marked("README.md", "python").replace("./dev python", f"{shlex.quote(sys.executable)} -B")
         script = script.replace("127.0.0.1:7400", self.addresses["BALLAST_CLUSTER"])
         environment = {**self.environment, "BALLAST_PYTHON_STUBS": str(self.scratch / "stubs"),
                        "PATH": os.environ["PATH"]}
@@ -96,7 +90,7 @@ class BallastdPagesTest(StoreCase):
 class SeparateProgramsPageTest(ClusterCase):
 
     def test_every_command_for_the_local_cluster_works(self):
-        script = commands("docs/operations/separate_programs.md", "cluster")
+        script = marked("docs/operations/separate_programs.md", "cluster")
         script = script.replace("python3 tests/harness/local_cluster.py", shlex.join(
             [sys.executable, "-B", "tests/harness/local_cluster.py", "--folder", str(self.cluster.folder)]))
         output = run_script(script, {**self.cluster.environment(), "PATH": f"{BINARIES}:{os.environ['PATH']}"})

@@ -19,7 +19,7 @@ CONTEXT = b'{"files":"files/encrypted"}'
 
 
 def replace_data_key(path, rewrap):
-    """In an xl.meta with one version (docs/internals/formats/minio_disk.md)."""
+    """In an xl.meta with one version (importer/minio/FORMATS.md)."""
     file = path.read_bytes()
     end = 13 + int.from_bytes(file[9:13])
     version_at = 18 + file[17]  # after three numbers and the version's header

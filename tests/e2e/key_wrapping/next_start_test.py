@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A running node knows whether it would start again (docs/operations/key_wrapping.md)."""
+"""A running node knows whether it would start again (docs/operations/security.md#protect-stolen-disks)."""
 
 import base64
 import unittest

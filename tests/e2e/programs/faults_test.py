@@ -16,7 +16,7 @@ from cluster_case import Cluster, ClusterCase, full_only, poll_until, scaled
 os.environ.update(CHUNK_FILES)
 
 MIB = 1 << 20
-CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
+CHUNK_DATA_OFFSET = 8192  # services/chunkserver/FORMATS.md
 
 
 class FaultCase(ClusterCase):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Recovery in stores that have been through a switch and a return (docs/operations/emergency.md)."""
+"""Recovery in stores that have been through a switch and a return (docs/recover/failover.md)."""
 
 import unittest
 

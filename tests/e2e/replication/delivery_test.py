@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The requests between two Ballasts (docs/internals/protocols/delivery.md), and how an endpoint schedules them."""
+"""The requests between two Ballasts (docs/design/replication.md#delivery), and how an endpoint schedules them."""
 
 import contextlib
 import json

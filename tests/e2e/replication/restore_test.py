@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A lost store comes back from its copy (docs/internals/formats/recovery_files.md)."""
+"""A lost store comes back from its copy (replication/FORMATS.md)."""
 
 import base64
 import json

@@ -121,7 +121,7 @@ void ChunkCluster::StartImpostor(size_t number, Folder folder, uint64_t entries)
 
 // How much of the log an old copy has: up to a moment at which no write and no trim was open
 // (a draft that was open then, and was committed since, would be expired by such a master:
-// docs/internals/testing.md).
+// docs/design/testing.md).
 uint64_t ChunkCluster::OldFolder() {
   const uint64_t most = rng().Below(group_log()->committed() + 1);
   master::MasterMachine machine(GroupId(1), profile_.shards);

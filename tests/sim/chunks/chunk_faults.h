@@ -21,7 +21,7 @@ namespace ballast::testing {
 //     not
 //   * of a stripe they likewise leave k different fragments
 //   * a master with an old, empty or foreign folder gets no clients, and runs for less time than a
-//     draft takes to expire (docs/internals/testing.md says why); there is none in a cluster with stripes,
+//     draft takes to expire (it expires drafts by its own clock); there is none in a cluster with stripes,
 //     because its conversions would be lost with its log
 //
 // Concurrency: one thread. Ownership: the cluster outlives it.

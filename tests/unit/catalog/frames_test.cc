@@ -77,7 +77,7 @@ struct Parts {
   int trailers_read = 0;
 };
 
-// The expected bytes were computed from docs/internals/formats/encrypted_object.md with Python's cryptography.
+// The expected bytes were computed from catalog/FORMATS.md with Python's cryptography.
 TEST(FramesTest, WritesTheDocumentedBytes) {
   const std::string header = absl::HexStringToBytes("0000a2a3a4a5a6a7a8a9aaabacadaeaf");
   for (const size_t piece : {1, 16, 21, 45, 1000}) {

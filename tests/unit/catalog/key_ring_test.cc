@@ -11,7 +11,7 @@
 namespace ballast::s3::crypto {
 namespace {
 
-// The examples of docs/internals/formats/encrypted_object.md, computed with Python's cryptography.
+// The examples of catalog/FORMATS.md, computed with Python's cryptography.
 constexpr char kRingText[] =
     "ballast key ring, format 1\n"
     "master key-file b75d5bb1adf60bc7\n"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The exceptions of the package, and what a failure says about its operation (docs/internals/protocols/errors.md)."""
+"""The exceptions of the package, and what a failure says about its operation (docs/reference/clients.md#errors)."""
 
 from typing import Any, Literal
 

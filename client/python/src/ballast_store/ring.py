@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Consistent hashing, as docs/internals/protocols/hash_ring.md specifies it."""
+"""Consistent hashing, as docs/reference/clients.md specifies it."""
 
 import bisect
 import math

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Local routing over a pool that changes (docs/operations/pools.md)."""
+"""Local routing over a pool that changes (docs/operations/separate_programs.md#routing-pools)."""
 
 import threading
 import time

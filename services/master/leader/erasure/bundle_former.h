@@ -17,7 +17,7 @@ namespace ballast::master {
 
 class Leader;
 
-// Turns groups of chunks into bundles (docs/internals/protocols/bundles.md):
+// Turns groups of chunks into bundles (docs/design/erasure.md#bundles):
 //
 //   reserve handles, and move members to their keepers -> derive the parity -> decode with it -> log
 //

@@ -74,7 +74,7 @@ class BundleDrainer {
 };
 
 // Erasure-codes small chunks in the background, and frees the space of deleted members
-// (docs/internals/protocols/bundles.md). It yields to clients and to repair, unless space is short. Everything that
+// (docs/design/erasure.md#bundles). It yields to clients and to repair, unless space is short. Everything that
 // it knows is found again by the next leader's scan.
 //
 // Concurrency: everything on the executor. Events only take notes, so they may come from inside Apply.

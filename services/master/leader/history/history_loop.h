@@ -63,7 +63,7 @@ class HistoryLoop {
 using WallReader = std::function<WallReading()>;
 
 // Reads the wall clock every second of a term, and logs the reading for each shard to which it is
-// news (docs/internals/protocols/downtime.md). A steady clock causes no entries.
+// news. A steady clock causes no entries.
 //
 // Concurrency: everything on the executor. Ownership: references outlive it.
 class ClockLoop {

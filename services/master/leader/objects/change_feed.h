@@ -16,7 +16,7 @@
 
 namespace ballast::master {
 
-// The changes that watchers have not fetched yet (docs/internals/protocols/events.md#watching). They are only in the
+// The changes that watchers have not fetched yet. They are only in the
 // leader's memory and never delay a write: a watcher that falls behind is dropped, and learns it at its next call.
 //
 // Concurrency: none.

@@ -4,7 +4,7 @@
 #include "absl/status/statusor.h"
 #include "services/master/leader/objects/placement_view.h"
 
-// Where each kind of reader is sent for a chunk (docs/internals/protocols/chunk_views.md). Pure.
+// Where each kind of reader is sent for a chunk (docs/design/erasure.md#reading). Pure.
 namespace ballast::master {
 
 // As in GetObjectRequest.

@@ -22,7 +22,7 @@
 
 namespace ballast::master {
 
-// Lets writes begin without a log entry (docs/internals/protocols/write_path.md#spare-drafts). Keeps
+// Lets writes begin without a log entry (docs/design/requests.md#spare-drafts). Keeps
 // one spare draft for each shard and each number of handles that writes need.
 //
 // Guarantees: it hands out only spares that it reserved itself, each at most once, so no two writes

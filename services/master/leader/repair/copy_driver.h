@@ -20,7 +20,7 @@ namespace ballast::master {
 
 class Leader;
 
-// Makes copies and drives trims (docs/internals/protocols/moves.md): turns what CopyScheduler and TrimPlanner
+// Makes copies and drives trims (docs/design/repair.md#moving-a-replica-safely): turns what CopyScheduler and TrimPlanner
 // ask for into commands and log entries, and tells whoever offered a task how it ended. One for all
 // that want copies: users, repair and rebalancing.
 //

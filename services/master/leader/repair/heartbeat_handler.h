@@ -98,7 +98,7 @@ class CommandSender {
 // lists are taken in slices of some 2000 replicas, or some 16000 records looked at, a turn of the
 // executor; one stream speaks for one server; of several streams of a server the newest accepted
 // one counts, the others are closed. Heartbeats that somebody relays (age_ms, no_beat, no_lists)
-// are taken as docs/internals/protocols/heartbeat.md says. Refusals (chunkserver_control_service.proto):
+// are taken as docs/design/repair.md#heartbeats says. Refusals (chunkserver_control_service.proto):
 // WRONG_CLUSTER, NOT_READY while the registry is not known, UNKNOWN_SERVER,
 // INVALID_ARGUMENT, DUPLICATE_SERVER, STALE_BOOT, NOT_HOLDER.
 //

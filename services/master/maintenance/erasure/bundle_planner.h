@@ -78,7 +78,7 @@ struct BundleGroup {
   uint32_t wanted_replicas = 0;
 };
 
-// Decides which small chunks to bundle and which bundles to drain (docs/internals/protocols/bundles.md).
+// Decides which small chunks to bundle and which bundles to drain (docs/design/erasure.md#bundles).
 //
 // Each shard has a pool: its unbundled chunks and the members of its loose bundles. Tight groups leave the pool,
 // so it keeps only a few chunks of each length, however many the shard has. A chunk is *held* outside the pool

@@ -32,7 +32,7 @@ struct ConversionTask {
   uint32_t handle_count() const { return profile.fragments() + 1; }
 };
 
-// One attempt to store a chunk in another layout (docs/internals/protocols/stripes.md):
+// One attempt to store a chunk in another layout (docs/design/erasure.md):
 //
 //   each server derives its fragment -> reads it back from disk -> reports it
 //   one server decodes the chunk with every parity fragment and compares its checksum

@@ -15,7 +15,7 @@
 namespace ballast::master {
 
 // Finds the stripes to which chunks were converted after the metadata was backed up. To restored metadata such
-// a chunk is lost, and its fragments are quarantined (docs/internals/protocols/stripes.md). Pure.
+// a chunk is lost, and its fragments are quarantined (docs/design/erasure.md). Pure.
 
 struct LostChunk {
   ChunkFacts facts;
@@ -57,7 +57,7 @@ std::vector<v1::master_log::Command> PlanAdoptions(ShardId shard,
                                                    const std::map<uint64_t, Stray>& strays);
 
 // Decides what becomes of bundles that were formed after the metadata was backed up. To restored metadata their
-// members lack replicas, and their parity is quarantined (docs/internals/formats/bundle.md). Pure.
+// members lack replicas, and their parity is quarantined (common/types/chunks/FORMATS.md). Pure.
 
 // What the disks hold of one shard. The keys and arguments are sequences.
 struct BundleEvidence {

@@ -108,7 +108,7 @@ struct CopyEffects {
 };
 
 // All copies of a leader's term: tasks in, commands and log entries out, outcomes back
-// (docs/internals/protocols/moves.md, "A copy"). It chooses the server that sends, counts what every server
+// (docs/design/repair.md#moving-a-replica-safely). It chooses the server that sends, counts what every server
 // has under way, and keeps each budget within its rate for the whole cluster.
 //
 //   waiting ----> ordered ----> reporting ----> logging ----> finished, OK

@@ -30,7 +30,7 @@ struct TrimStep {
   bool urgent = false;        // kVerify: another check of the trim expires while this one waits
 };
 
-// Drives logged trims to their end (docs/internals/protocols/moves.md, "A trim"):
+// Drives logged trims to their end (docs/design/repair.md#moving-a-replica-safely):
 //
 //   the server's replica   other replicas                              step
 //   listed                 >= keep checked                             Delete

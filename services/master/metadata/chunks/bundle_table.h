@@ -12,7 +12,7 @@
 
 namespace ballast::master {
 
-// Small chunks that share parity (docs/internals/formats/bundle.md). Its pieces are the members and then the parity
+// Small chunks that share parity (common/types/chunks/FORMATS.md). Its pieces are the members and then the parity
 // chunks, each a sequence with a record in the ChunkTable. members.size() == profile.data.
 struct Bundle {
   uint64_t first_parity = 0;

@@ -20,7 +20,7 @@ std::string OrderedBytes(uint64_t number);
 uint64_t ReadOrdered(absl::string_view bytes);
 
 // The records of a shard that describe no current entry: deleted entries, events, and what is pending for other stores
-// (docs/internals/formats/auxiliary_table.md). It maps positions to values, and is stored like objects. Every
+// (services/master/FORMATS.md). It maps positions to values, and is stored like objects. Every
 // position begins with a slash, so that TableCounts takes none for a bucket.
 //
 // Concurrency: none. Failure: as ObjectTable.

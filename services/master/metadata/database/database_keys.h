@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 
-// The keys of the metadata database (docs/internals/formats/metadata_database.md).
+// The keys of the metadata database (services/master/FORMATS.md).
 
 namespace ballast::master {
 

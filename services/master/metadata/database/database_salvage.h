@@ -24,7 +24,7 @@ struct SalvageLosses {
 bool IsInGap(const std::vector<store::Gap>& gaps, absl::string_view key);
 
 // Rebuilds what `tables` had in the gaps of a salvaged store
-// (docs/internals/formats/metadata_database.md, "Salvage"). Afterwards every object and version is as
+// (services/master/FORMATS.md, "Salvage"). Afterwards every object and version is as
 // it was in `damaged`, except for the result. After an error the salvaged store must be discarded.
 absl::StatusOr<SalvageLosses> FillGaps(store::OrderedStore& damaged,
                                        const store::Salvaged& salvaged,

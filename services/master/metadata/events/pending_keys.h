@@ -17,7 +17,7 @@
 
 namespace ballast::master {
 
-// Reads what one shard has pending for one replication target (docs/internals/formats/auxiliary_table.md).
+// Reads what one shard has pending for one replication target (services/master/FORMATS.md).
 //
 // Concurrency: none. It refers to the table and the state, which outlive it.
 class PendingKeys {

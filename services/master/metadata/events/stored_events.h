@@ -38,7 +38,7 @@ class StoredEventQueue : public PendingKeys {
   const AuxiliaryTable& table_;
 };
 
-// The undelivered events of one shard (docs/internals/formats/event_queue.md). They are in the
+// The undelivered events of one shard (services/master/FORMATS.md). They are in the
 // shard's auxiliary table, which the methods take; memory holds only counters. The keys of a queue take turns, and
 // those whose oldest event has failed wait apart from the others.
 //

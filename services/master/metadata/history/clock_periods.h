@@ -10,8 +10,7 @@
 
 namespace ballast::master {
 
-// How much time has passed while a shard's lock clock stood still
-// (docs/internals/protocols/downtime.md). Only the time between two trusted readings of the wall
+// How much time has passed while a shard's lock clock stood still. Only the time between two trusted readings of the wall
 // clock counts, and only for what existed before it. Replicated; no concurrency.
 //
 // Downtime is added to each item's age, and not to the clock. The wall clock becomes trusted only

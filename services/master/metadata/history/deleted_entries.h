@@ -34,7 +34,7 @@ struct UndoOwner {
   static UndoOwner Parse(absl::string_view text);
 };
 
-// The removed entries of one shard that can be restored (docs/internals/protocols/history.md). Their records are in
+// The removed entries of one shard that can be restored. Their records are in
 // the shard's auxiliary table, which the methods take, and their chunks stay in the doomed list.
 //
 // Each record belongs to the state of one period of its bucket's name. The deletion of a bucket ends the period,

@@ -8,8 +8,7 @@
 #include "services/master/metadata/chunks/doomed_list.h"
 #include "services/master/metadata/history/deleted_entries.h"
 
-// What a shortage of space may take: the default undo window, but not one that a bucket was given
-// (docs/internals/protocols/history.md).
+// What a shortage of space may take: the default undo window, but not one that a bucket was given.
 
 namespace ballast::master {
 

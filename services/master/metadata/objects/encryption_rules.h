@@ -7,7 +7,7 @@
 #include "services/master/metadata/objects/object_record.h"
 
 // What the masters enforce about encryption at rest. They have no keys, and know ciphertext by its
-// metadata entry (docs/internals/formats/encrypted_object.md).
+// metadata entry (catalog/FORMATS.md).
 
 namespace ballast::master {
 

@@ -7,7 +7,7 @@
 #include "services/master/metadata/objects/object_record.h"
 #include "services/master/metadata/results.h"
 
-// What an entry records about its delivery to other stores (docs/internals/protocols/replication.md).
+// What an entry records about its delivery to other stores (docs/design/replication.md#pending-keys).
 
 namespace ballast::master {
 

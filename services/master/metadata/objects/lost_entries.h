@@ -10,7 +10,7 @@
 #include "services/master/metadata/objects/object_record.h"
 
 // The objects that stand for entries which a salvage could not rebuild
-// (docs/internals/formats/metadata_database.md, "Lost entries").
+// (services/master/FORMATS.md, "Lost entries").
 
 namespace ballast::master {
 

@@ -19,7 +19,7 @@
 
 namespace ballast::master {
 
-// The rules of object lock (docs/internals/protocols/versions.md#locks). Pure.
+// The rules of object lock. Pure.
 
 // The time of a command on both clocks. A retention ends only when it has passed on both.
 struct LockTime {
@@ -177,7 +177,7 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out);
 // As ObjectRecord::value_lost.
 bool LacksValue(const v1::master_log::Object& object);
 
-// Converts records to and from the values of the database (docs/internals/formats/metadata_database.md). Reuses
+// Converts records to and from the values of the database (services/master/FORMATS.md). Reuses
 // its buffers. Concurrency: none.
 class ObjectCodec {
  public:

@@ -30,7 +30,7 @@ void CompleteVersionOptions(v1::master_log::Command& command);
 
 void FillVersionInfo(const ObjectRecord& object, v1::ObjectInfo& info);
 
-// The ids that imported entries had in another store (docs/internals/protocols/versions.md#kept-ids).
+// The ids that imported entries had in another store.
 // All of it is part of what the log means.
 
 // A metadata entry: the id's number in 16 hexadecimal digits, a space, and its text.

@@ -83,7 +83,7 @@ class Shard {
   // longer, or not for long: what was nobody's and gets an owner stays FROZEN and is on its way there.
   bool Lose(ConfigVersion version, GroupId to);
 
-  // --- on its way to or from another group (docs/internals/protocols/shard_migration.md) ---
+  // --- on its way to or from another group (docs/design/shard_migration.md) ---
   struct Move {
     GroupId peer;           // the other group; 0: none
     ConfigVersion version;  // the configuration that moves it

@@ -20,7 +20,7 @@
 
 namespace ballast::master {
 
-// The events that a change queues (docs/internals/protocols/events.md). All of it is part of what the log means.
+// The events that a change queues. All of it is part of what the log means.
 
 namespace {
 

@@ -18,7 +18,7 @@
 
 namespace ballast::master {
 
-// Keeping removed entries, restoring them, and letting them go (docs/internals/protocols/history.md).
+// Keeping removed entries, restoring them, and letting them go.
 
 namespace {
 
@@ -225,7 +225,7 @@ bool Shard::AttachDeleted(const mlog::BucketRules& op) {
   return true;
 }
 
-// Reads of the past, and the entries that snapshots hold (docs/internals/protocols/history.md).
+// Reads of the past, and the entries that snapshots hold.
 
 const ObjectRecord* Shard::FindEntryAt(absl::string_view key, const Moment& moment) const {
   const ObjectRecord* const current = objects_.Find(key);

@@ -45,7 +45,7 @@ class ChunkImport {
 };
 
 // Reads the auxiliary records and targets of a shard's image, which nobody vouches for. Each method returns false if
-// the image breaks a rule (docs/internals/formats/auxiliary_table.md).
+// the image breaks a rule (services/master/FORMATS.md).
 class HistoryImport {
  public:
   using Targets = std::map<uint64_t, mlog::TargetState>;

@@ -9,7 +9,7 @@
 #include "services/master/metadata/shard/shard.h"
 #include "services/master/metadata/shard/shard_reading.h"
 
-// A shard between two groups: docs/internals/protocols/shard_migration.md has the table of states.
+// A shard between two groups (docs/design/shard_migration.md).
 
 namespace ballast::master {
 namespace {

@@ -20,7 +20,7 @@
 
 namespace ballast::master {
 
-// Recording the changes that other stores have yet to get (docs/internals/protocols/replication.md).
+// Recording the changes that other stores have yet to get (docs/design/replication.md#pending-keys).
 
 namespace {
 
@@ -278,7 +278,7 @@ void Shard::ScanForTarget(const mlog::ScanForTarget& op) {
                       : mlog::TargetState::SCAN_UNSPECIFIED);
 }
 
-// Recording what other stores have got (docs/internals/protocols/replication.md).
+// Recording what other stores have got (docs/design/replication.md#pending-keys).
 
 namespace {
 

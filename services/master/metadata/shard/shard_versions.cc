@@ -32,7 +32,7 @@ namespace ballast::master {
 namespace {
 
 // WRITES_PAUSED or STORE_MOVED if the fence refuses the command. Part of what the log means
-// (docs/internals/protocols/write_fence.md).
+// (docs/design/replication.md#switching-stores).
 absl::Status CheckPassesFence(const v1::master_log::WriteFence& fence,
                               const v1::master_log::Command& command,
                               absl::FunctionRef<bool(absl::string_view bucket)> has_rules);
@@ -108,7 +108,7 @@ absl::Status CheckPassesFence(const mlog::WriteFence& fence, const mlog::Command
 
 }  // namespace
 
-// The list of entries that each key has, and every change to it (docs/internals/protocols/versions.md).
+// The list of entries that each key has, and every change to it.
 
 namespace {
 

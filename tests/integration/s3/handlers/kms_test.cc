@@ -16,7 +16,7 @@ namespace {
 constexpr char kKmsMode[] = "x-amz-server-side-encryption";
 constexpr char kKmsId[] = "x-amz-server-side-encryption-aws-kms-key-id";
 constexpr char kKmsContext[] = "x-amz-server-side-encryption-context";
-// With the two below, the examples of docs/internals/formats/encrypted_object.md.
+// With the two below, the examples of catalog/FORMATS.md.
 constexpr char kMainKey[] = "main:QEFCQ0RFRkdISUpLTE1OT1BRUlNUVVZXWFlaW1xdXl8=";
 constexpr char kExampleContext[] = "eyJhIjoiYiJ9";
 constexpr char kExampleEnvelope[] =

@@ -18,7 +18,7 @@ std::string Incompressible(size_t bytes) {
   return noise;
 }
 
-// The example of docs/internals/formats/compressed_chunk.md.
+// The example of common/types/chunks/FORMATS.md.
 class CompressedChunkTest : public ::testing::Test {
  protected:
   const std::string content_ = std::string(kFrameContentBytes, 'a') + "end";

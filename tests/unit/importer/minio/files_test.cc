@@ -18,7 +18,7 @@ namespace {
 
 using namespace std::string_literals;
 
-// The example of docs/internals/formats/minio_disk.md, as MinIO wrote it.
+// The example of importer/minio/FORMATS.md, as MinIO wrote it.
 std::string HelloFile() {
   return absl::HexStringToBytes(
       "584c322001000300c600000160030301c42697c41000000000000000000000000000000000d318f5a1e1c7c0"

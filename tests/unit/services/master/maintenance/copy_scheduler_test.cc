@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Every row of "A copy" in docs/internals/protocols/moves.md.
+// Each state of a copy, with each event that can reach it.
 #include "services/master/maintenance/repair/copy_scheduler.h"
 
 #include <functional>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Every row of "A trim" in docs/internals/protocols/moves.md.
+// Every row of the table in trim_planner.h.
 #include "services/master/maintenance/repair/trim_planner.h"
 
 #include <algorithm>
