@@ -12,6 +12,7 @@
 namespace ballast::admin {
 namespace {
 
+// A full queue drops events or refuses writes, so EVENT_BACKLOG is reported long before the limit.
 constexpr absl::Duration kEventFailingMax = absl::Minutes(1);
 constexpr absl::Duration kBrokerFailingMax = absl::Seconds(10);
 constexpr absl::Duration kEventWaitMax = absl::Minutes(15);

@@ -82,6 +82,7 @@ Envelope PlanRecord(const RecordKind& kind, std::string body, const Envelope& pr
 
 // The object that has a record's fields: the record itself, or its member `extended` (a user with access
 // fields) or `scoped` (a key with a user, an expiry or limits). Release 1.1 reads those fields only there.
+// The wrapper makes a program that does not know them refuse the record instead of misreading it.
 const nlohmann::json& FieldsOf(const nlohmann::json& record);
 nlohmann::json& FieldsOf(nlohmann::json& record);
 bool IsWrapped(const nlohmann::json& record);

@@ -55,6 +55,7 @@ inline constexpr uint32_t kAnyMachine = 0;
 
 // Empty if the node may stop: without it, every group has a majority of voters that have caught up,
 // every object is readable, and writes succeed. With kAnyMachine, only the obstacles for all machines.
+// The result reserves nothing, so callers must stop one machine at a time.
 std::vector<StopObstacle> FindStopObstacles(const StopEvidence& evidence, uint32_t node_id);
 
 // What the node's master has reported; null if it has not responded.
@@ -83,6 +84,9 @@ inline constexpr absl::Duration kGateAbsenceTimeout = absl::Minutes(10);
 // Keeps a node from reporting ready until it has completed its start, and whenever it is one of the two
 // guards that block evictions during a rebuild. One unready pod blocks the eviction of the others,
 // and two block all. More would only remove endpoints from the Service. Pure; not thread-safe.
+//
+// Readiness cannot simply mean that the store is not degraded: one failure would then remove every
+// pod. All nodes derive the same guards from the status, so no state is stored.
 class ReadinessGate {
  public:
   explicit ReadinessGate(uint32_t node_id) : node_id_(node_id) {}

@@ -13,6 +13,9 @@ inline constexpr uint64_t kMemoryBytesMin = uint64_t{256} << 20;
 // How a process divides its memory. Each share is a limit for the whole process, not a reservation.
 // The shares add up to at most 59/64 of `usable_bytes`; the rest is for code, fixed threads, and the
 // tables that grow with buckets and chunks. The figures in parentheses are for 256 MiB.
+//
+// The shares are fixed. With one pool, every user would need a way to give memory back, and
+// consensus could wait behind uploads. Watching the resident size is too slow for a burst.
 struct MemoryBudget {
   uint64_t usable_bytes = 0;
 

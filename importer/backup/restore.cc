@@ -140,6 +140,9 @@ std::string LastTrustedAuthority(FileSystem& fs, const std::string& disk) {
   return ReadFile(fs, JoinPath(disk, kFile)).value_or(moved);
 }
 
+// An authority from a rotation after the backup cannot be kept, because its private key was in the
+// lost metadata.
+//
 // Sets the report's `old_keys` and `new_authority`. Returns the sealing key for the new authority,
 // or an empty string if the backup's authority stays. Writes nothing.
 //   FAILED_PRECONDITION   the options demand a new authority, and no disk has the sealing key

@@ -141,6 +141,8 @@ absl::StatusOr<StoredSize> SizeInStore(const Entry& entry, const BucketLayout& l
 }
 
 constexpr absl::Duration kRoomPollInterval = absl::Milliseconds(500);
+// Bundling frees space, and heartbeats report that late. So the import stops only when the disks
+// have stayed full for this long without a chunk being converted.
 constexpr absl::Duration kRoomWaitMin = absl::Seconds(20);
 constexpr int kRoomWaitHeartbeats = 4;
 constexpr size_t kKeysSizedAtOnceMax = 16;

@@ -36,6 +36,7 @@ absl::StatusOr<admin::minio::ArchiveFiles> InspectFiles(Store& source, const std
   request.admin_route = "inspect-data";
   request.query = {{"file", absl::StrCat(pattern, "/", minio::kMetaFile)}, {"volume", bucket}};
   ASSIGN_OR_RETURN(const std::unique_ptr<HttpResponse> response, source.Open(request));
+  // The archive is unpacked in memory, so a search fails if it finds more than this reads (32 MiB).
   const absl::StatusOr<std::string> read = ReadWholeBody(*response);
   if (absl::IsInvalidArgument(read.status()))
     return absl::ResourceExhaustedError(read.status().message());

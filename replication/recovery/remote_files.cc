@@ -126,6 +126,8 @@ absl::Status RemoteFiles::Remove(const std::string& name) const {
 
 namespace {
 
+// Expirations are not pending changes, so the journal lacks them and only a new inventory shows
+// them.
 constexpr uint64_t kInventoryAgeMs = 86'400'000;
 constexpr uint64_t kIdleInventoryAgeMs =
     30 * kInventoryAgeMs;  // nothing else replaces a damaged file

@@ -99,6 +99,8 @@ absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std:
 namespace {
 
 constexpr auto kAuditEventType = static_cast<v1::EventType>(31);
+// MinIO's sequencers are Unix times in nanoseconds. A receiver that has seen those would ignore
+// events with lower ones as repetitions.
 constexpr uint64_t kAboveUnixNanoseconds = uint64_t{1} << 62;
 
 // MinIO spells them as Go spells headers: "X-Amz-Meta-Camera".

@@ -26,6 +26,8 @@ namespace ballast::s3 {
 // for retries. So neither a dead target, a dead group nor a failing event stops the others.
 //
 // Guarantees: an event is acknowledged only after a 2xx response or a broker's confirmation, or if its webhook was removed.
+// Only the acknowledgement changes replicated state. A crash, a new leader or a shard migration
+// before it therefore repeats an event, and never loses one.
 // Ownership: the client outlives it.
 class Notifier {
  public:

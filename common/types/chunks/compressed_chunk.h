@@ -17,6 +17,8 @@
 namespace ballast {
 
 // Frame i holds the content from i * kFrameContentBytes on.
+// Frames are independent, so a small range costs one frame to decompress. Shorter frames compress
+// worse, because repetitions are found only within a frame.
 inline constexpr uint64_t kFrameContentBytes = KiB(256);
 
 // What the masters record of a compressed chunk.

@@ -41,6 +41,8 @@ namespace ballast::s3 {
 
 namespace {
 
+// Real digests need the bytes in the endpoint, which a copy otherwise avoids. So a longer copy is
+// read only if it needs a checksum, or if its range is one of the source's parts.
 constexpr uint64_t kHashedCopyBytesMax = MiB(1);
 
 bool IsDescription(absl::string_view name) {

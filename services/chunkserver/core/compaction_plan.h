@@ -64,6 +64,9 @@ class CompactionCredit {
   bool idle_ = false;
 };
 
+// Garbage is freed by copying. Punching holes would free only whole pages, and a reader that has
+// opened a trimmed replica would get zeros.
+//
 // In order of preference:
 //  1. a container without chunks;
 //  2. the one with the largest share of garbage, if that is at least

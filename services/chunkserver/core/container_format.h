@@ -28,6 +28,7 @@ namespace ballast::chunkserver {
 // block checksum.
 inline constexpr uint64_t kPackedChunkBytesMax = kBlockBytes;
 // Every record of a chunk ends at or before this offset.
+// Small containers bound the scan after a crash, and the reserve for compaction on a full disk.
 inline constexpr uint64_t kContainerBytesMax = MiB(8);
 inline constexpr uint64_t kRecordHeaderBytes = 32;
 inline constexpr uint64_t kRecordAlignmentBytes = 8;

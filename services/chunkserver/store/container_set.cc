@@ -334,6 +334,7 @@ std::vector<ContainerUsage> ContainerSet::Usage() {
 namespace {
 
 // Zeros are written ahead after so many syncs in a row that were slow, and of one short record each.
+// Most later syncs then do not change the file's length, which makes them faster.
 constexpr uint32_t kLoneSyncsMin = 2;
 constexpr absl::Duration kSlowSync = absl::Milliseconds(3);
 constexpr uint64_t kLoneRecordBytesMax = KiB(512);

@@ -37,6 +37,8 @@ struct UndoOwner {
 // The removed entries of one shard that can be restored. Their records are in
 // the shard's auxiliary table, which the methods take, and their chunks stay in the doomed list.
 //
+// The window runs on the lock clock plus trusted downtime, so a wrong wall clock cannot end it.
+//
 // Each record belongs to the state of one period of its bucket's name. The deletion of a bucket ends the period,
 // so that the window of a later bucket does not apply to it. Retained records have periods of their own.
 //

@@ -34,6 +34,9 @@ void FillVersionInfo(const ObjectRecord& object, v1::ObjectInfo& info);
 // All of it is part of what the log means.
 
 // A metadata entry: the id's number in 16 hexadecimal digits, a space, and its text.
+// The number is a hash of the text, so calls keep their 64-bit ids and no table can disagree with
+// the entries. The hash is cryptographic, so that nobody finds a second text that bypasses a
+// condition of a policy.
 inline constexpr char kKeptIdEntry[] = "x-ballast-version-id";
 inline constexpr size_t kKeptIdValueBytesMax = 256;
 
