@@ -77,10 +77,10 @@ class BallastdPagesTest(StoreCase):
         self.assertEqual(run_script(marked("README.md", "gateway"), environment),
                          marked("README.md", "gateway-output"))
 
-    def test_the_readmes_grpc_client_reads_an_s3_object(self):
+    def test_the_example_grpc_client_reads_an_s3_object(self):
         self.start(BALLASTD, "disk", "--buckets", "photos")
         self.s3().put_object(Bucket="photos", Key="README.md", Body=b"stored through S3")
-        script = marked("README.md", "python").replace("./dev python", f"{shlex.quote(sys.executable)} -B")
+        script = marked("examples/README.md", "python").replace("./dev python", f"{shlex.quote(sys.executable)} -B")
         script = script.replace("127.0.0.1:7400", self.addresses["BALLAST_CLUSTER"])
         environment = {**self.environment, "BALLAST_PYTHON_STUBS": str(self.scratch / "stubs"),
                        "PATH": os.environ["PATH"]}
