@@ -8,22 +8,9 @@ import unittest
 from cluster_case import poll_until
 from store_case import BALLASTD, StoreCase, http_status
 from conda_tools import OFFLINE, find, needs
+from manual_blocks import marked
 
-CONFIGURATION = """
-terraform {
-  backend "s3" {
-    bucket                      = "files"
-    key                         = "state"
-    region                      = "us-east-1"
-    endpoints                   = { s3 = "URL" }
-    use_path_style              = true
-    use_lockfile                = true
-    encrypt                     = true
-    skip_credentials_validation = true
-    skip_metadata_api_check     = true
-    skip_requesting_account_id  = true
-  }
-}
+OUTPUT = """
 variable "text" {}
 output "text" { value = var.text }
 """
@@ -157,8 +144,9 @@ class OpenTofuTest(ToolCase):
 
     def test_keeps_encrypted_versions_of_its_state(self):
         self.client.put_bucket_versioning(Bucket="files", VersioningConfiguration={"Status": "Enabled"})
-        (self.scratch / "main.tf").write_text(CONFIGURATION.replace("URL", self.url))
-        self.tofu("init", "-input=false")
+        backend = marked("docs/s3/applications.md", "tofu-backend").replace("http://HOST:9000", self.url)
+        (self.scratch / "main.tf").write_text(backend + OUTPUT)
+        self.tofu("init", "-input=false", "-backend-config=bucket=files", "-backend-config=encrypt=true")
         for text in ("first", "second"):
             self.tofu("apply", "-auto-approve", "-var", f"text={text}")
             self.assertEqual(self.tofu("output", "-raw", "text"), text)

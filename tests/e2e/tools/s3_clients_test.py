@@ -12,9 +12,12 @@ import unittest
 import urllib.error
 import urllib.request
 
+import yaml
+
 from chunk_replicas import CHUNK_FILES
 from cluster_case import CALL_SECONDS, FULL, TOP, full_only, poll_until
 from local_cluster import free_ports
+from manual_blocks import marked
 from s3_case import S3Case
 
 os.environ.update(CHUNK_FILES)
@@ -38,7 +41,7 @@ class ClientsTest(S3Case):
         self.environment = {**os.environ, "HOME": str(self.folder), "TMPDIR": str(self.folder),
                             "AWS_ACCESS_KEY_ID": self.s3["access_key"],
                             "AWS_SECRET_ACCESS_KEY": self.s3["secret_key"],
-                            "AWS_DEFAULT_REGION": "us-east-1"}
+                            "AWS_DEFAULT_REGION": "us-east-1", "AWS_EC2_METADATA_DISABLED": "true"}
         self.environment.pop("AWS_CA_BUNDLE", None)
         self.ended = threading.Event()
         self.killer = threading.Thread(target=self.kill_when_bytes_arrive,
@@ -71,6 +74,11 @@ class ClientsTest(S3Case):
         self.assertEqual(done.returncode, 0, f"{command}: {done.stdout}")
         return done.stdout
 
+    def settings_of(self, program):
+        """Its block in the manual, with the address of this store."""
+        host = self.s3["endpoint_url"].removeprefix("http://")
+        return marked("docs/s3/applications.md", program).replace("HOST:9000", host)
+
     def assert_same_folder(self, folder):
         self.run_client("diff", "-r", "data", folder)
 
@@ -86,9 +94,8 @@ class ClientsTest(S3Case):
 
     @unittest.skipUnless(shutil.which("rclone"), "rclone is not installed")
     def test_rclone(self):
-        for name, value in {"TYPE": "s3", "PROVIDER": "Other", "ENV_AUTH": "true",
-                            "ENDPOINT": self.s3["endpoint_url"]}.items():
-            self.environment[f"RCLONE_CONFIG_STORE_{name}"] = value
+        (self.folder / "rclone.conf").write_text(self.settings_of("rclone"))
+        self.environment["RCLONE_CONFIG"] = str(self.folder / "rclone.conf")
         self.run_client("rclone", "sync", "data", "store:rclone/dir")
         self.run_client("rclone", "check", "data", "store:rclone/dir")
         self.run_client("rclone", "copy", "store:rclone/dir", "back")
@@ -98,9 +105,8 @@ class ClientsTest(S3Case):
     @full_only
     @unittest.skipUnless(shutil.which("s3cmd"), "s3cmd is not installed")
     def test_s3cmd(self):
-        host = self.s3["endpoint_url"].removeprefix("http://")
-        s3cmd = ["s3cmd", "--no-ssl", f"--host={host}", "--host-bucket=",
-                 f"--access_key={self.s3['access_key']}", f"--secret_key={self.s3['secret_key']}"]
+        (self.folder / "s3cfg").write_text(self.settings_of("s3cmd"))
+        s3cmd = ["s3cmd", "--config=s3cfg"]
         self.run_client(*s3cmd, "mb", "s3://s3cmd")
         self.run_client(*s3cmd, "sync", "data/", "s3://s3cmd/dir/")
         self.run_client(*s3cmd, "mv", "s3://s3cmd/dir/a", "s3://s3cmd/dir/moved")
@@ -170,12 +176,9 @@ class ClientsTest(S3Case):
     def test_docker_registry(self):
         self.client.create_bucket(Bucket="registry")
         address = f"127.0.0.1:{free_ports(1)[0]}"
-        settings = {"version": 0.1, "http": {"addr": address},
-                    "storage": {"delete": {"enabled": True},
-                                "s3": {"region": "us-east-1", "bucket": "registry", "secure": False,
-                                       "regionendpoint": self.s3["endpoint_url"],
-                                       "accesskey": self.s3["access_key"],
-                                       "secretkey": self.s3["secret_key"]}}}
+        settings = yaml.safe_load(self.settings_of("registry"))
+        settings["http"]["addr"] = address
+        settings["storage"]["s3"]["bucket"] = "registry"
         (self.folder / "registry.yml").write_text(json.dumps(settings))
         with open(self.folder / "registry.log", "wb") as log:
             registry = subprocess.Popen([REGISTRY, "serve", "registry.yml"], cwd=self.folder,
