@@ -2,6 +2,7 @@
 #include "s3/lifecycle.h"
 
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <string>
 #include <utility>
@@ -62,8 +63,30 @@ absl::Status DeferItemFailure(const absl::Status& status, absl::Status& first) {
 
 // Where the sweep of a bucket continues.
 struct Lifecycle::Cursor {
+  struct Listing {
+    std::string prefix;
+    bool of_uploads = false;
+  };
+
+  Cursor(Bucket swept, const Round& round) : bucket(std::move(swept)) {
+    planner.emplace(*bucket.rules, round.now, round.clocks);
+    Add(planner->rules(), /*of_uploads=*/false);
+    std::vector<LifecycleRule> aborting = *bucket.rules;
+    std::erase_if(aborting, [](const LifecycleRule& rule) {
+      return rule.upload_age == absl::InfiniteDuration();
+    });
+    Add(aborting, /*of_uploads=*/true);
+  }
+
+  void Add(const std::vector<LifecycleRule>& rules, bool of_uploads) {
+    for (const std::string& prefix : OutermostPrefixes(rules)) {
+      std::string whole = absl::StrCat(bucket.name, "/", prefix);
+      if (whole.size() <= kKeyBytesMax) listings.push_back({std::move(whole), of_uploads});
+    }
+  }
+
   Bucket bucket;
-  size_t listing = 0;  // two for each rule: objects, then uploads
+  std::deque<Listing> listings;  // that are not finished
   std::string after;
   std::optional<uint64_t> after_id;
   std::optional<ExpiryPlanner> planner;
@@ -232,8 +255,7 @@ absl::Status Lifecycle::SweepBuckets(const std::vector<Bucket>& buckets, const R
     }
     std::unique_ptr<Cursor> cursor = std::move(earlier[bucket.name]);
     if (cursor == nullptr || !CheckSameRules(cursor->bucket, current).ok()) {
-      cursor = std::make_unique<Cursor>();
-      cursor->bucket = *current;
+      cursor = std::make_unique<Cursor>(*current, round);
     }
     cursors[bucket.name] = std::move(cursor);
   }
@@ -259,28 +281,26 @@ absl::Status Lifecycle::SweepBuckets(const std::vector<Bucket>& buckets, const R
 }
 
 bool Lifecycle::TakeTurn(Cursor& cursor, const Round& round) {
-  const Bucket& bucket = cursor.bucket;
-  if (cursor.listing / 2 >= bucket.rules->size()) return false;
-  const LifecycleRule& rule = (*bucket.rules)[cursor.listing / 2];
-  if (bucket.name.size() + 1 + rule.prefix.size() <= kKeyBytesMax) {  // else no key is so long
-    const absl::StatusOr<bool> more = cursor.listing % 2 == 0 ? ExpireObjects(cursor, rule, round)
-                                                              : ExpireUploads(cursor, rule, round);
-    if (more.value_or(false)) return true;
-    if (!more.ok() && IsSuperseded(more.status())) return false;
+  if (cursor.listings.empty()) return false;
+  const auto& [prefix, of_uploads] = cursor.listings.front();
+  const absl::StatusOr<bool> more =
+      of_uploads ? ExpireUploads(cursor, prefix, round) : ExpireObjects(cursor, prefix, round);
+  if (more.value_or(false)) return true;
+  if (!more.ok()) {
+    if (IsSuperseded(more.status())) return false;
     cursor.first_failure.Update(more.status());
+    // The planner may have seen only a part of its last key.
+    cursor.planner.emplace(*cursor.bucket.rules, round.now, round.clocks);
   }
-  ++cursor.listing;
+  cursor.listings.pop_front();
   cursor.after.clear();
   cursor.after_id.reset();
-  cursor.planner.reset();
   return true;
 }
 
-absl::StatusOr<bool> Lifecycle::ExpireObjects(Cursor& cursor, const LifecycleRule& rule,
+absl::StatusOr<bool> Lifecycle::ExpireObjects(Cursor& cursor, const std::string& prefix,
                                               const Round& round) {
-  if (!cursor.planner.has_value()) cursor.planner.emplace(rule, round.now, round.clocks);
   ExpiryPlanner& planner = *cursor.planner;
-  if (!planner.HasWork()) return false;
   const Bucket& bucket = cursor.bucket;
   client::Versions versions(client_, &stop_);
   const auto guard = [&](uint64_t epoch_min) {
@@ -299,7 +319,7 @@ absl::StatusOr<bool> Lifecycle::ExpireObjects(Cursor& cursor, const LifecycleRul
     return absl::OkStatus();
   };
   client::ListOptions options;
-  options.prefix = absl::StrCat(bucket.name, "/", rule.prefix);
+  options.prefix = prefix;
   options.start_after = cursor.after;
   options.cancel = &stop_;
   ASSIGN_OR_RETURN(const client::ListResult page, versions.List(options, cursor.after_id));
@@ -316,11 +336,9 @@ absl::StatusOr<bool> Lifecycle::ExpireObjects(Cursor& cursor, const LifecycleRul
   return false;
 }
 
-absl::StatusOr<bool> Lifecycle::ExpireUploads(Cursor& cursor, const LifecycleRule& rule,
+absl::StatusOr<bool> Lifecycle::ExpireUploads(Cursor& cursor, const std::string& prefix,
                                               const Round& round) {
-  if (rule.upload_age == absl::InfiniteDuration()) return false;
   const Bucket& bucket = cursor.bucket;
-  const std::string prefix = absl::StrCat(bucket.name, "/", rule.prefix);
   ASSIGN_OR_RETURN(const client::UploadPage page,
                    client_.uploads().List(prefix, cursor.after, cursor.after_id.value_or(0),
                                           kListPageMax, &stop_));
@@ -329,7 +347,8 @@ absl::StatusOr<bool> Lifecycle::ExpireUploads(Cursor& cursor, const LifecycleRul
     cursor.after = upload.key();
     cursor.after_id = upload.upload_id();
     const uint64_t since = round.clocks.AgeStart(upload.begun_unix_ms(), round.now);
-    if (round.now < rule.UploadExpiry(cursor.after.substr(bucket.name.size() + 1), since)) continue;
+    const std::string name = cursor.after.substr(bucket.name.size() + 1);
+    if (round.now < UploadExpiry(*bucket.rules, name, since).time) continue;
     RETURN_IF_ERROR(CheckSameRules(bucket, buckets_.FindCurrent(bucket.name)).status());
     absl::Status aborted = client_.uploads().Abort(upload.upload_id(), &stop_);
     if (absl::IsUnavailable(aborted)) return aborted;  // each would wait for the same timeout

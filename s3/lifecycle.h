@@ -52,8 +52,8 @@ class Lifecycle {
   absl::Status SweepBuckets(const std::vector<Bucket>& buckets, const Round& round);
   // These process one page, and return whether there is more.
   bool TakeTurn(Cursor& cursor, const Round& round);
-  absl::StatusOr<bool> ExpireObjects(Cursor& cursor, const LifecycleRule& rule, const Round& round);
-  absl::StatusOr<bool> ExpireUploads(Cursor& cursor, const LifecycleRule& rule, const Round& round);
+  absl::StatusOr<bool> ExpireObjects(Cursor& cursor, const std::string& prefix, const Round& round);
+  absl::StatusOr<bool> ExpireUploads(Cursor& cursor, const std::string& prefix, const Round& round);
 
   client::Client& client_;
   Buckets& buckets_;

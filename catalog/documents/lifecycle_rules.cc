@@ -194,9 +194,7 @@ bool LifecycleRule::Selects(absl::string_view key, const FilterFacts& facts) con
       (size_below.has_value() && facts.size_bytes >= *size_below)) {
     return false;
   }
-  if (tags.empty()) return true;
-  const Tags own = DecodeTags(facts.tags);
-  return std::includes(own.begin(), own.end(), tags.begin(), tags.end());
+  return std::includes(facts.tags.begin(), facts.tags.end(), tags.begin(), tags.end());
 }
 
 absl::Time LifecycleRule::NoncurrentExpiry(absl::string_view key, uint64_t noncurrent_unix_ms,

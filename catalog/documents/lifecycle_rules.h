@@ -18,7 +18,7 @@ namespace ballast::s3 {
 // What filters look at beside the key.
 struct FilterFacts {
   uint64_t size_bytes = 0;
-  absl::string_view tags = {};  // as an object stores them
+  Tags tags = {};
 };
 
 // What a bucket's rules (the XML of LifecycleConfiguration) remove.

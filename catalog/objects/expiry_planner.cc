@@ -4,18 +4,40 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "catalog/objects/object_facts.h"
 
 namespace ballast::s3 {
 
-ExpiryPlanner::ExpiryPlanner(LifecycleRule rule, absl::Time now, ClockHistory clocks)
-    : rule_(std::move(rule)), now_(now), clocks_(std::move(clocks)) {
-  if (!clocks_.HasReached(rule_.object_date, now_)) rule_.object_date = absl::InfiniteFuture();
+ExpiryPlanner::ExpiryPlanner(std::vector<LifecycleRule> rules, absl::Time now, ClockHistory clocks)
+    : rules_(std::move(rules)), now_(now), clocks_(std::move(clocks)) {
+  for (LifecycleRule& rule : rules_) {
+    if (!clocks_.HasReached(rule.object_date, now_)) rule.object_date = absl::InfiniteFuture();
+  }
+  std::erase_if(rules_, [this](const LifecycleRule& rule) {
+    return rule.object_age == absl::InfiniteDuration() && now_ < rule.object_date &&
+           rule.noncurrent_age == absl::InfiniteDuration() && !rule.removes_sole_markers;
+  });
+  // The first due rule decides, so those that delete the most come first.
+  std::ranges::stable_sort(rules_, {}, [](const LifecycleRule& rule) {
+    return rule.expires_all_versions ? rule.object_age : absl::InfiniteDuration();
+  });
 }
 
-bool ExpiryPlanner::HasWork() const {
-  return rule_.object_age != absl::InfiniteDuration() || now_ >= rule_.object_date ||
-         rule_.noncurrent_age != absl::InfiniteDuration() || rule_.removes_sole_markers;
+const LifecycleRule* ExpiryPlanner::DueRule(const v1::ObjectInfo& entry,
+                                            uint64_t since_unix_ms) const {
+  const absl::string_view name = absl::string_view(key_).substr(key_.find('/') + 1);
+  const FilterFacts facts{PlainSizeOf(entry), DecodeTags(MetadataOf(entry, kTaggingName))};
+  const auto due = std::ranges::find_if(rules_, [&](const LifecycleRule& rule) {
+    if (!rule.Selects(name, facts)) return false;
+    if (entry.noncurrent_unix_ms() != 0) {
+      return newer_noncurrent_ >= rule.noncurrent_kept &&
+             now_ >= rule.NoncurrentExpiry(name, since_unix_ms, facts);
+    }
+    return (entry.is_delete_marker() && rule.removes_sole_markers) ||
+           now_ >= rule.ObjectExpiry(name, since_unix_ms, facts);
+  });
+  return due == rules_.end() ? nullptr : &*due;
 }
 
 void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletion>& deletions) {
@@ -24,42 +46,39 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
     key_ = entry.key();
     newer_noncurrent_ = 0;
   }
-  const absl::string_view name = absl::string_view(key_).substr(key_.find('/') + 1);
-  const FilterFacts facts{PlainSizeOf(entry), MetadataOf(entry, kTaggingName)};
+  const bool is_noncurrent = entry.noncurrent_unix_ms() != 0;
+  // An entry's own times count, so that a backdated object cannot take younger versions with it. Below
+  // feature level 7, a backdated successor could also set a time before the entry's own.
+  uint64_t since = clocks_.AgeStart(entry.modified_unix_ms(), now_);
+  if (is_noncurrent) since = std::max(since, clocks_.AgeStart(entry.noncurrent_unix_ms(), now_));
+  const bool goes_with_object =
+      !object_.empty() && now_ >= absl::FromUnixMillis(static_cast<int64_t>(since)) + object_age_;
+  const LifecycleRule* const rule = goes_with_object ? nullptr : DueRule(entry, since);
+  if (!goes_with_object && rule == nullptr) {
+    if (is_noncurrent) {
+      ++newer_noncurrent_;
+      marker_.reset();
+    }
+    return;
+  }
   client::Deletion deletion{.key = key_,
                             .if_generation_match = entry.generation(),
                             .if_modified_unix_ms = entry.modified_unix_ms()};
   deletion.new_version.emplace().mutable_origin()->set_type(v1::EVENT_TYPE_EXPIRY);
-  v1::ExpiryCondition condition;
-  // An entry's own times count, so that a backdated object cannot take younger versions with it. Below
-  // feature level 7, a backdated successor could also set a time before the entry's own.
-  uint64_t since = clocks_.AgeStart(entry.modified_unix_ms(), now_);
-  if (entry.noncurrent_unix_ms() != 0) {
-    since = std::max(since, clocks_.AgeStart(entry.noncurrent_unix_ms(), now_));
-  }
-  if (!object_.empty()) {
-    if (now_ >= absl::FromUnixMillis(static_cast<int64_t>(since)) + rule_.object_age) {
-      deletion.version_id = entry.version_id();
-      deletion.expiry.emplace().set_noncurrent_unix_ms(entry.noncurrent_unix_ms());
-      deletions.push_back(std::move(deletion));
-      return;
-    }
-  }
-  if (!rule_.tags.empty())
-    client::AddMetadata({{kTaggingName, std::string(facts.tags)}}, condition);
-  if (entry.noncurrent_unix_ms() != 0) {
-    if (newer_noncurrent_++ < rule_.noncurrent_kept ||
-        now_ < rule_.NoncurrentExpiry(name, since, facts)) {
-      marker_.reset();
-      return;
-    }
-    condition.set_noncurrent_unix_ms(entry.noncurrent_unix_ms());
-    condition.set_newer_noncurrent_min(rule_.noncurrent_kept);
+  if (goes_with_object) {
     deletion.version_id = entry.version_id();
-  } else if (now_ < rule_.ObjectExpiry(name, since, facts) &&
-             !(entry.is_delete_marker() && rule_.removes_sole_markers &&
-               rule_.Selects(name, facts))) {
+    deletion.expiry.emplace().set_noncurrent_unix_ms(entry.noncurrent_unix_ms());
+    deletions.push_back(std::move(deletion));
     return;
+  }
+  v1::ExpiryCondition condition;
+  if (!rule->tags.empty()) {
+    client::AddMetadata({{kTaggingName, std::string(MetadataOf(entry, kTaggingName))}}, condition);
+  }
+  if (is_noncurrent) {
+    condition.set_noncurrent_unix_ms(entry.noncurrent_unix_ms());
+    condition.set_newer_noncurrent_min(rule->noncurrent_kept);
+    deletion.version_id = entry.version_id();
   } else if (entry.is_delete_marker()) {
     condition.set_sole_entry(true);
     deletion.version_id = entry.version_id();
@@ -67,10 +86,11 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
   if (condition.ByteSizeLong() > 0) deletion.expiry = condition;
   if (condition.sole_entry()) {
     marker_ = std::move(deletion);
-  } else if (rule_.expires_all_versions && entry.noncurrent_unix_ms() == 0) {
+  } else if (rule->expires_all_versions && !is_noncurrent) {
     object_ = {deletion, deletion};
     object_.front().version_id = entry.version_id();
     object_.front().expiry.emplace(condition).set_sole_entry(true);
+    object_age_ = rule->object_age;
   } else {
     deletions.push_back(std::move(deletion));
   }
@@ -79,6 +99,18 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
 void ExpiryPlanner::Finish(std::vector<client::Deletion>& deletions) {
   if (marker_.has_value()) deletions.push_back(*std::exchange(marker_, std::nullopt));
   for (client::Deletion& one : std::exchange(object_, {})) deletions.push_back(std::move(one));
+}
+
+std::vector<std::string> OutermostPrefixes(absl::Span<const LifecycleRule> rules) {
+  std::vector<absl::string_view> all;
+  for (const LifecycleRule& rule : rules) all.emplace_back(rule.prefix);
+  std::ranges::sort(all);
+  std::vector<std::string> outermost;
+  for (const absl::string_view prefix : all) {
+    if (outermost.empty() || !absl::StartsWith(prefix, outermost.back()))
+      outermost.emplace_back(prefix);
+  }
+  return outermost;
 }
 
 }  // namespace ballast::s3

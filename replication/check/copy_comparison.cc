@@ -495,7 +495,8 @@ absl::StatusOr<MayHaveExpired> ReadRemoteExpiry(RemoteLink& link, uint64_t since
                             const v1::ObjectInfo& entry, bool is_current) {
     if (!is_current && any_noncurrent) return true;
     const std::string name = link.NameOf(entry.key());
-    const s3::FilterFacts facts{s3::PlainSizeOf(entry), s3::MetadataOf(entry, s3::kTaggingName)};
+    const s3::FilterFacts facts{s3::PlainSizeOf(entry),
+                                s3::DecodeTags(s3::MetadataOf(entry, s3::kTaggingName))};
     const uint64_t written_unix_ms = std::max<uint64_t>(entry.modified_unix_ms(), since_unix_ms);
     return absl::c_any_of(rules, [&](const s3::LifecycleRule& rule) {
       // The destination may have made it noncurrent earlier than the source did.

@@ -126,8 +126,9 @@ void AddExpiration(Call& call, absl::string_view key, const v1::ObjectInfo& obje
       call.bucket.through != nullptr) {
     return;
   }
-  const Expiry expiry = ObjectExpiry(*call.bucket.rules, key, object.modified_unix_ms(),
-                                     {PlainSizeOf(object), MetadataOf(object, kTaggingName)});
+  const Expiry expiry =
+      ObjectExpiry(*call.bucket.rules, key, object.modified_unix_ms(),
+                   {PlainSizeOf(object), DecodeTags(MetadataOf(object, kTaggingName))});
   if (expiry.time == absl::InfiniteFuture()) return;
   call.response.AddHeader(
       "x-amz-expiration",

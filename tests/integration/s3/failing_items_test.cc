@@ -116,6 +116,33 @@ TEST_F(FailingItemsTest, LifecycleServesOtherBucketsBetweenThePagesOfALargeOne) 
   EXPECT_EQ(root_.Head("/files/last").status, 404);
 }
 
+TEST_F(FailingItemsTest, LifecycleListsABucketOnceForAllItsRules) {
+  root_.Put("/files").Must();
+  root_.Put("/files/due", "", {{"x-amz-tagging", "team=7"}}).Must();
+  root_.Put("/files/kept", "", {{"x-amz-tagging", "team=none"}}).Must();
+  std::string rules;
+  for (int team = 0; team < 100; ++team) {
+    absl::StrAppend(&rules, "<Rule><Status>Enabled</Status><Filter><Tag><Key>team</Key><Value>",
+                    team, "</Value></Tag></Filter><Expiration><Days>1</Days></Expiration></Rule>");
+  }
+  root_.Put("/files?lifecycle", "<LifecycleConfiguration>" + rules + "</LifecycleConfiguration>")
+      .Must();
+  const auto listings = std::make_shared<std::atomic<int>>();
+  Connect([listings](const MethodCall& call) {
+    if (absl::StartsWith(call.method.name(), "List") &&
+        absl::StrContains(call.request.SerializeAsString(), "files/")) {
+      ++*listings;
+    }
+    return false;
+  });
+  s3::Buckets buckets(*client_);
+  EXPECT_EQ(s3::Lifecycle(*client_, buckets).Sweep(absl::Now() + absl::Hours(24 * 7)),
+            absl::OkStatus());
+  EXPECT_EQ(root_.Head("/files/due").status, 404);
+  EXPECT_EQ(root_.Head("/files/kept").status, 200);
+  EXPECT_THAT(listings->load(), ::testing::AnyOf(1, 2));  // the job's thread sweeps too
+}
+
 TEST_F(FailingItemsTest, LifecycleReachesTheUploadsAfterOneThatCannotBeAborted) {
   root_.Put("/files").Must();
   root_.Post("/files/first?uploads").Must();

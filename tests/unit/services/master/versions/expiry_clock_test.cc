@@ -277,7 +277,7 @@ TEST_F(ExpiryClockTest, EveryKindOfRuleUsesTheHistory) {
   error_ = Days(700);
   for (const bool due : {false, true}) {
     for (const LifecycleRule& rule : rules) {
-      ExpiryPlanner planner(rule, Wall(), Round(watch_));
+      ExpiryPlanner planner({rule}, Wall(), Round(watch_));
       std::vector<client::Deletion> deletions;
       planner.Add(current, deletions);
       planner.Add(older, deletions);

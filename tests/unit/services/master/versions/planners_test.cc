@@ -44,7 +44,7 @@ std::string Expire(const std::string& rule, const std::vector<v1::ObjectInfo>& e
       CheckLifecycle(*ParseRoot(document, Document(rule), "LifecycleConfiguration"));
   if (!valid.ok()) return ErrorOf(valid).name;
   const std::vector<LifecycleRule> rules = ParseLifecycle(Document(rule));
-  ExpiryPlanner planner(rules.at(0), absl::FromUnixMillis(day * static_cast<int64_t>(kDayMs)));
+  ExpiryPlanner planner(rules, absl::FromUnixMillis(day * static_cast<int64_t>(kDayMs)));
   std::vector<client::Deletion> deletions;
   for (const v1::ObjectInfo& entry : entries) planner.Add(entry, deletions);
   planner.Finish(deletions);
@@ -141,6 +141,29 @@ TEST(ExpiryPlannerTest, EveryConditionOfAFilterMustHold) {
   EXPECT_EQ(Expire(rule + kOneDay, tagged(3, "a=1%202"), 99), "");
   EXPECT_EQ(Expire(rule + kOneDay, tagged(5, "a=1%202"), 99), "");
   EXPECT_EQ(Expire(rule + kSoleMarkers, {}, 99), "InvalidRequest");
+}
+
+constexpr char kNextRule[] = "</Rule><Rule><Status>Enabled</Status>";
+
+TEST(ExpiryPlannerTest, SeveralRulesDeleteAnEntryOnce) {
+  const std::string old = Noncurrent("<NoncurrentDays>1</NoncurrentDays>");
+  EXPECT_EQ(Expire(absl::StrCat(kOneDay, kNextRule, kOneDay), Entries({5, 1}), 99), "hide 5");
+  EXPECT_EQ(Expire(old + kNextRule + old, Entries({5, 1}), 99), "1");
+  EXPECT_EQ(Expire(kSoleMarkers + (kNextRule + old), Entries({-5, 1}), 99), "1 5 if sole");
+}
+
+TEST(ExpiryPlannerTest, ARuleDoesNotCountVersionsThatAnotherDeletes) {
+  const std::string keeps_one = Noncurrent(
+      "<NoncurrentDays>1</NoncurrentDays><NewerNoncurrentVersions>1</NewerNoncurrentVersions>");
+  const std::string large = "<Filter><ObjectSizeGreaterThan>3</ObjectSizeGreaterThan></Filter>" +
+                            Noncurrent("<NoncurrentDays>1</NoncurrentDays>");
+  EXPECT_EQ(Expire("<Filter/>" + keeps_one + kNextRule + large, Entries({5, 4, 2, 1}), 99), "4 1");
+}
+
+TEST(ExpiryPlannerTest, NestedPrefixesAreListedOnce) {
+  const std::vector<LifecycleRule> rules = {
+      {.prefix = "b/c"}, {.prefix = "a"}, {.prefix = "b/"}, {.prefix = "a"}, {.prefix = "c"}};
+  EXPECT_EQ(OutermostPrefixes(rules), (std::vector<std::string>{"a", "b/", "c"}));
 }
 
 TEST(ExpiryPlannerTest, WhatIsNotUnderstoodIsRefused) {
