@@ -19,7 +19,6 @@ absl::StatusOr<client::ListResult> ListUnbucketed(client::Client& client,
                                                   client::ListOptions list) {
   if (list.prefix.starts_with(kRecoveryFilesPrefix))
     return client::Versions(client, list.cancel).List(list);
-  constexpr char kLastCharacter[] = "\xf4\x8f\xbf\xbf";
   ASSIGN_OR_RETURN(const std::vector<std::string> buckets,
                    Buckets(client, list.cancel).ListNames());
   const auto is_elsewhere = [&buckets](const v1::ObjectInfo& object) {

@@ -17,6 +17,9 @@ absl::Status ValidateKey(absl::string_view key);
 // As ValidateKey, but may be empty and may end inside a character: a prefix of a valid key.
 absl::Status ValidatePrefix(absl::string_view prefix);
 
+// U+10FFFF. A listing that continues after a prefix and this skips nearly all keys with that prefix.
+inline constexpr absl::string_view kLastCharacter = "\xf4\x8f\xbf\xbf";
+
 // Objects below this are the system's own: buckets, access keys. Lists for people leave them out, and no S3
 // bucket can be called so.
 inline constexpr absl::string_view kReservedPrefix = ".ballast/";

@@ -247,6 +247,8 @@ absl::StatusOr<std::string> DecodeToken(absl::string_view token) {
   return name;
 }
 
+constexpr size_t kUploadPageMin = 16;
+
 // Returns the last entry if more follow. A common prefix is an entry with upload_id 0.
 absl::StatusOr<std::optional<v1::UploadInfo>> ReadUploadEntries(Call& call, const Listing& listing,
                                                                 ListedEntries& entries) {
@@ -260,16 +262,21 @@ absl::StatusOr<std::optional<v1::UploadInfo>> ReadUploadEntries(Call& call, cons
       marker.empty()
           ? 0
           : ParseUploadId(call.arguments.Text(param::kUploadMarker)).value_or(UINT64_MAX);
+  size_t page_size = std::min<size_t>(listing.limit() + 1, kListPageMax);
   for (bool more = !listing.IsEmpty() && call.bucket.through == nullptr; more;) {
     ASSIGN_OR_RETURN(client::UploadPage page,
-                     call.client.uploads().List(prefix, after, after_id, kListPageMax));
+                     call.client.uploads().List(prefix, after, after_id, page_size));
     more = page.more && !page.uploads.empty();
+    const uint64_t count_before = count;
+    std::string behind_prefix;  // if the page ends within a common prefix
     for (v1::UploadInfo& upload : page.uploads) {
       after = upload.key();
       after_id = upload.upload_id();
       const size_t found = absl::string_view(after).find(listing.delimiter(), prefix.size());
+      behind_prefix.clear();
       if (!listing.delimiter().empty() && found != after.npos) {
         upload.set_key(after.substr(0, found + listing.delimiter().size()));
+        behind_prefix = absl::StrCat(upload.key(), kLastCharacter);
         upload.set_upload_id(0);
         if (upload.key() <= (last.has_value() ? last->key() : marker)) continue;
       }
@@ -285,6 +292,9 @@ absl::StatusOr<std::optional<v1::UploadInfo>> ReadUploadEntries(Call& call, cons
       }
       last = std::move(upload);
     }
+    after = std::max(after, behind_prefix);
+    // Pages shrink while most of their uploads fall into common prefixes.
+    page_size = std::clamp<size_t>(4 * (count - count_before), kUploadPageMin, kListPageMax);
   }
   return std::nullopt;
 }

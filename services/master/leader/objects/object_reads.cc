@@ -2,6 +2,7 @@
 #include "services/master/leader/objects/object_reads.h"
 
 #include <algorithm>
+#include <queue>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -272,25 +273,29 @@ void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& req
                  v1::ListUploadsResponse& response) {
   const size_t limit = PageLimit(request.limit());
   response.set_shards(ListedShards(machine));
-  std::vector<const Draft*> found;
+  // A merge of the shards: the heap has the next upload of each.
+  using Next = std::pair<const Draft*, const Shard*>;
+  const auto is_later = [](const Next& a, const Next& b) {
+    return std::tie(a.first->key, a.first->id) > std::tie(b.first->key, b.first->id);
+  };
+  std::priority_queue<Next, std::vector<Next>, decltype(is_later)> heap(is_later);
+  const auto advance = [&](const Shard& shard, const std::string& key, DraftId id) {
+    shard.drafts().ForEachUpload(key, id, [&](const Draft& upload) {
+      if (absl::StartsWith(upload.key, request.prefix())) heap.emplace(&upload, &shard);
+      return false;
+    });
+  };
+  const bool is_behind = request.after_key() >= request.prefix();
   machine.ForEachShard([&](const Shard& shard) {
     if (!shard.serving()) return;
-    size_t here = 0;
-    const bool is_behind = request.after_key() >= request.prefix();
-    shard.drafts().ForEachUpload(is_behind ? request.after_key() : request.prefix(),
-                                 DraftId(is_behind ? request.after_upload_id() : 0),
-                                 [&](const Draft& upload) {
-                                   if (!absl::StartsWith(upload.key, request.prefix()))
-                                     return false;
-                                   found.push_back(&upload);
-                                   return ++here <= limit;  // one more tells that there are more
-                                 });
-  });
-  std::sort(found.begin(), found.end(), [](const Draft* a, const Draft* b) {
-    return std::tie(a->key, a->id) < std::tie(b->key, b->id);
+    advance(shard, is_behind ? request.after_key() : request.prefix(),
+            DraftId(is_behind ? request.after_upload_id() : 0));
   });
   size_t bytes = 0;
-  for (const Draft* upload : found) {
+  while (!heap.empty()) {
+    const auto [upload, shard] = heap.top();
+    heap.pop();
+    advance(*shard, upload->key, upload->id);
     if (static_cast<size_t>(response.uploads_size()) == limit || bytes > kListedBytesTarget) {
       response.set_more(true);
       return;

@@ -287,6 +287,19 @@ TEST_F(ResponsesTest, UploadsAreGroupedByADelimiterInPages) {
   }
 }
 
+TEST_F(ResponsesTest, AListingOfUploadsSkipsTheRestOfACommonPrefix) {
+  // Each prefix has more than a page, and keys behind the one to which the listing skips.
+  for (const std::string prefix : {"a/", "c/"}) {
+    for (int i = 0; i < 20; ++i) BeginUpload(root_, absl::StrCat(bucket_, "/", prefix, i));
+    BeginUpload(root_, bucket_ + "/" + prefix + PercentEncoded("\U0010FFFFz"));
+  }
+  for (const char* key : {"a0", "b"}) BeginUpload(root_, bucket_ + "/" + key);
+  const Reply listed = root_.Get(bucket_ + "?uploads&delimiter=%2F&max-uploads=4").Must();
+  EXPECT_EQ(TextsAt(listed, "Upload/Key"), (Strings{"a0", "b"}));
+  EXPECT_EQ(TextsAt(listed, "CommonPrefixes/Prefix"), (Strings{"a/", "c/"}));
+  EXPECT_EQ(listed.Xml("IsTruncated"), "false");
+}
+
 TEST_F(ResponsesTest, ThePrefixesOfUploadsAreEncodedOnRequest) {
   BeginUpload(root_, bucket_ + "/" + PercentEncoded("a%ü") + "/1");
   const Reply listed = root_.Get(bucket_ + "?uploads&delimiter=%2F&encoding-type=url").Must();
