@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/policy/evaluator.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "catalog/policy/clients.h"
 #include "catalog/policy/grants.h"
 #include "catalog/policy/pattern.h"
@@ -59,9 +61,12 @@ void AddPrincipalKeys(const Principal& principal, const BucketAccess& access, Co
 
 using Basis = Decision::Basis;
 
-bool NamesPrincipal(const std::string& name, const Principal& principal) {
-  return name == "*" || name == principal.account ||
-         (principal.in_session && name == ArnOfSession(principal.account, principal.session_id));
+bool NamesPrincipal(const Statement& statement, const Principal& principal) {
+  const bool named = absl::c_any_of(statement.principals, [&](const std::string& name) {
+    return name == "*" || name == principal.account ||
+           (principal.in_session && name == ArnOfSession(principal.account, principal.session_id));
+  });
+  return named != statement.not_principal;
 }
 
 bool MatchesAny(const std::vector<Pattern>& patterns, absl::string_view text,
@@ -174,10 +179,7 @@ bool DeniesLogin(const Statement& statement, const AccessRequest& request) {
 
 bool Applies(const Statement& statement, const AccessRequest& request, std::string& arn,
              bool as_minio) {
-  const bool named = absl::c_any_of(statement.principals, [&](const std::string& name) {
-    return NamesPrincipal(name, request.principal);
-  });
-  if (named == statement.not_principal) return false;
+  if (!NamesPrincipal(statement, request.principal)) return false;
   if (IsAdminAction(request.action.name))
     return CoversAdminRequest(statement, request) && ConditionsHold(statement, request, as_minio);
   if (DeniesLogin(statement, request)) return ConditionsHold(statement, request, as_minio);
@@ -481,6 +483,45 @@ Decision EvaluateAdminOn(const Principal& principal, absl::string_view action,
                          absl::string_view bucket, Context context) {
   if (!IsAdminActionOnBucket(action)) return EvaluateAdmin(principal, action, std::move(context));
   return JudgeAdmin(principal, {action, Action::Scope::kBucket}, bucket, std::move(context));
+}
+
+BucketSieve::BucketSieve(const Principal& principal) : principal_(principal) {
+  Context context;
+  AddPrincipalKeys(principal, BucketAccess(), context);
+  const auto add = [&](const Policy* policy, std::vector<std::string>& beginnings) {
+    if (policy == nullptr) return;
+    for (const Statement& statement : policy->statements) {
+      if (!statement.allows) continue;
+      if (statement.not_resource) beginnings.emplace_back();
+      for (const Pattern& resource : statement.resources) {
+        const std::string beginning = resource.Beginning(context);
+        beginnings.push_back(beginning.substr(std::min(beginning.size(), kArnPrefix.size())));
+      }
+    }
+  };
+  add(principal.policy.get(), of_user_);
+  for (const AttachedPolicy& attached : principal.attached) add(attached.policy.get(), of_user_);
+  add(principal.key_policy.get(), of_key_);
+}
+
+bool BucketSieve::Passes(absl::string_view bucket, const BucketAccess& access) const {
+  const auto is_in_bucket = [bucket](absl::string_view beginning) {
+    return absl::StartsWith(bucket, beginning) ||
+           (absl::ConsumePrefix(&beginning, bucket) && beginning.front() == '/');
+  };
+  if ((!principal_.buckets.empty() && !absl::c_linear_search(principal_.buckets, bucket)) ||
+      (principal_.key_policy != nullptr && absl::c_none_of(of_key_, is_in_bucket))) {
+    return false;
+  }
+  const auto is_granted = [this](const Grant& grant) {
+    return grant.is_public() || grant.grantee == principal_.id();
+  };
+  const auto allows_principal = [this](const Statement& statement) {
+    return statement.allows && NamesPrincipal(statement, principal_);
+  };
+  return principal_.is_store() || principal_.id() == access.owner || access.publishes_objects ||
+         absl::c_any_of(of_user_, is_in_bucket) || absl::c_any_of(access.grants, is_granted) ||
+         (access.policy != nullptr && absl::c_any_of(access.policy->statements, allows_principal));
 }
 
 absl::string_view OwnerOfNewBucket(const Principal& principal) {

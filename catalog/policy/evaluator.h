@@ -180,6 +180,21 @@ Decision EvaluateAdmin(const Principal& principal, absl::string_view action, Con
 Decision EvaluateAdminOn(const Principal& principal, absl::string_view action,
                          absl::string_view bucket, Context context);
 
+// Rules out, much faster than Evaluate, the buckets in which a principal has no right. It may pass
+// others too, so it decides nothing. It disregards the owners and grants of single objects.
+class BucketSieve {
+ public:
+  explicit BucketSieve(const Principal& principal);  // which must outlive it
+
+  bool Passes(absl::string_view bucket, const BucketAccess& access) const;
+
+ private:
+  const Principal& principal_;
+  // The beginnings of the resources that policies allow, without kArnPrefix.
+  std::vector<std::string> of_user_;
+  std::vector<std::string> of_key_;
+};
+
 // The account that owns a bucket which this principal creates.
 absl::string_view OwnerOfNewBucket(const Principal& principal);
 // The account that owns an object which this principal writes.

@@ -98,6 +98,21 @@ bool Pattern::Matches(absl::string_view text, const Context& context) const {
   return MatchSymbols(symbols, text);
 }
 
+std::string Pattern::Beginning(const Context& context) const {
+  std::string text;
+  auto variable = variables_.begin();
+  for (size_t at = 0; !ignores_case_; ++at) {
+    for (; variable != variables_.end() && variable->position == at; ++variable) {
+      const auto found = context.find(variable->key);
+      if (found == context.end() || found->second.size() != 1) return text;
+      text += found->second.front();
+    }
+    if (at == symbols_.size() || symbols_[at] >= kAnyText) break;
+    text += static_cast<char>(symbols_[at]);
+  }
+  return text;
+}
+
 // Only the last * is ever retried, so the time is at most the product of the two lengths.
 bool Pattern::MatchSymbols(const std::u16string& symbols, absl::string_view text) const {
   // The names of actions have a common beginning.

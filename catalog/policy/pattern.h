@@ -32,6 +32,8 @@ class Pattern {
   bool Matches(absl::string_view text, const Context& context) const;
   // Whether it has neither wildcards nor variables.
   bool IsFixed() const;
+  // A text with which every match begins. It ends before a variable that `context` lacks.
+  std::string Beginning(const Context& context) const;
 
  private:
   struct Variable {

@@ -116,9 +116,11 @@ std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
     AddSampleKeys(principal.key_policy->text, principal.account, keys);
   for (const iam::AttachedPolicy& one : principal.attached)
     AddSampleKeys(one.policy->text, principal.account, keys);
+  const iam::BucketSieve sieve(principal);
   std::vector<BucketRights> all;
   for (const Bucket& bucket : buckets) {
     if (bucket.access == nullptr) continue;  // its record is unreadable
+    if (!sieve.Passes(bucket.name, *bucket.access)) continue;
     BucketRights rights = RightsIn(principal, bucket, keys, context);
     if (!rights.everywhere.empty() || !rights.in_part.empty()) all.push_back(std::move(rights));
   }

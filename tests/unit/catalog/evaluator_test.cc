@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/policy/evaluator.h"
 
+#include <map>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -54,6 +55,45 @@ TEST_F(EvaluatorTest, AUserWithoutPoliciesHasNoRightToAnothersBucket) {
   }
   caller_.account = "";
   for (const Action& action : Actions()) EXPECT_FALSE(Decide(action.name).allowed) << action.name;
+}
+
+TEST_F(EvaluatorTest, TheSievePassesExactlyTheBucketsThatAResourceCanName) {
+  for (const auto& [resource, wanted] : std::map<std::string, std::string>{
+           {R"("Resource": "*")", "b b1 c u-alice u-bob "},
+           {R"("Resource": "arn:aws:s3:::b/*")", "b "},
+           {R"("Resource": "arn:aws:s3:::b*")", "b b1 "},
+           {R"("Resource": "arn:aws:s3:::u-${aws:username}/k")", "u-alice "},
+           {R"("Resource": "arn:aws:s3:::u-${aws:PrincipalTag/team, 'bob'}/k")", "u-alice u-bob "},
+           {R"("NotResource": "arn:aws:s3:::b/*")", "b b1 c u-alice u-bob "}}) {
+    caller_.policy = Says("Allow", "s3:*", "", resource);
+    const BucketSieve sieve(caller_);
+    std::string passed;
+    for (const char* name : {"b", "b1", "c", "u-alice", "u-bob"}) {
+      if (sieve.Passes(name, bucket_)) {
+        absl::StrAppend(&passed, name, " ");
+      } else {
+        EXPECT_FALSE(Evaluate({caller_, *FindAction("s3:GetObject"), bucket_, name, "k"}).allowed);
+      }
+    }
+    EXPECT_EQ(passed, wanted) << resource;
+  }
+  caller_.policy = Says("Allow", "s3:*");
+  caller_.key_policy = Says("Allow", "s3:*", "", R"("Resource": "arn:aws:s3:::c")");
+  EXPECT_TRUE(BucketSieve(caller_).Passes("c", bucket_));
+  EXPECT_FALSE(BucketSieve(caller_).Passes("b1", bucket_));
+}
+
+TEST_F(EvaluatorTest, TheSievePassesABucketThatGivesRightsItself) {
+  const BucketSieve sieve(caller_);
+  const auto passes = [&](const BucketAccess& access) { return sieve.Passes("b", access); };
+  EXPECT_FALSE(passes({.owner = "owner", .grants = {{"bob", Permission::kRead}}}));
+  EXPECT_FALSE(passes({.owner = "owner", .policy = Says("Deny", "s3:*", "b")}));
+  EXPECT_TRUE(passes({.owner = "alice"}));
+  EXPECT_TRUE(passes({.owner = "owner", .grants = {{"alice", Permission::kRead}}}));
+  EXPECT_TRUE(passes(
+      {.owner = "owner", .grants = {{std::string(kAuthenticatedUsers), Permission::kRead}}}));
+  EXPECT_TRUE(passes({.owner = "owner", .publishes_objects = true}));
+  EXPECT_TRUE(passes({.owner = "owner", .policy = Says("Allow", "s3:*", "b")}));
 }
 
 TEST_F(EvaluatorTest, TheLimitsOfAKeyHoldAgainstEveryAllow) {
