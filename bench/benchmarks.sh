@@ -124,6 +124,11 @@ bench_groups() {
   run_script metadata/groups.py --etcd "$etcd" "$@"
 }
 
+bench_growth() {
+  build_unless_given ballast ballastd
+  run_script s3/growth.py "$@"
+}
+
 bench_hanging_disk() {
   install_packages <(echo 'python3-boto3 boto3') >&2
   build_unless_given ballastd
