@@ -596,7 +596,10 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   report.has_other_machines = compare && HasOtherMachines(fs, contents, options.disks);
   report.missing_sealing_keys = MissingSealingKeys(fs, options.disks, contents.header);
   ASSIGN_OR_RETURN(const std::string sealing_key, PlanAuthority(fs, contents, options, report));
-  if (options.dry_run) return report;
+  if (options.dry_run) {
+    if (compare) RETURN_IF_ERROR(ChooseHome(survey.disks, options).status());
+    return report;
+  }
 
   RETURN_IF_ERROR(CheckRestorable(contents, survey.disks, options));
   RETURN_IF_ERROR(CheckSealingKeys(fs, options.disks, contents.header));

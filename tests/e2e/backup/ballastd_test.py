@@ -270,6 +270,8 @@ class BallastdTest(StoreCase):
         for disk in self.disks:
             (disk / "mirror").unlink(missing_ok=True)
         other, = (disk for disk in self.disks if chunk not in self.chunks(disk))
+        self.assertIn("none of the directories is a disk",
+                      self.ballast("restore", "--dry-run", self.file, self.scratch, code=1).stderr)
         report = self.ballast("restore", "--dry-run", self.file, other).stdout
         self.assertIn("may be intact on an absent disk", report)
         self.assertNotIn("--drop-missing", report)
