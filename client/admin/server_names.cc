@@ -79,15 +79,14 @@ absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
       QualifiedName(registry, found.front()) != QualifiedName(registry, found.back())) {
     std::set<std::string> names;
     for (const v1::RegisteredServer& server : found) names.insert(QualifiedName(registry, server));
-    return absl::NotFoundError(absl::StrCat(found.size(), " chunk servers match '", what,
+    return absl::NotFoundError(absl::StrCat(found.size(), " disks match '", what,
                                             "': name the machine (", absl::StrJoin(names, ", "),
                                             ") or use the id (", ids, ")"));
   }
-  return absl::NotFoundError(found.empty()
-                                 ? absl::StrCat("no chunk server matches '", what,
-                                                "'; 'ballast disk list' lists ids and addresses")
-                                 : absl::StrCat(found.size(), " chunk servers match '", what,
-                                                "': use the id (", ids, ")"));
+  return absl::NotFoundError(
+      found.empty()
+          ? absl::StrCat("no disk matches '", what, "'; see 'ballast disk list'")
+          : absl::StrCat(found.size(), " disks match '", what, "': use the id (", ids, ")"));
 }
 
 absl::StatusOr<NamedServers> ChooseServers(const v1::Registry& registry,

@@ -188,7 +188,7 @@ void AddFenceNotice(Call& call, api::GetStatusResponse& status) {
   if (!fence.ok() || fence->state() != v1::WriteFence::STATE_MOVED) return;
   *status.add_findings() = client::MakeFinding(
       v1::Finding::CODE_COPY_LIMITED, v1::Finding::SEVERITY_NOTICE, {},
-      "since a switch, this store refuses writes to the replicated buckets; write to " +
+      "the replicated buckets have moved, and this store refuses writes to them; write to " +
           (fence->other_store().empty() ? "the other store" : fence->other_store()));
 }
 

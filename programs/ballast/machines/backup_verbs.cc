@@ -119,8 +119,7 @@ std::string RevivedAccessText(const RestoreReport& report) {
   return absl::StrCat("all temporary sessions and console logins have ended\nthe backup has ",
                       client::Quantity(report.access_keys.size(), "access key", "access keys"),
                       report.access_keys.empty() ? "\n" : ":\n", FirstKeysText(report.access_keys),
-                      kRevivedAccessWarning,
-                      "\nthe store sends no replicas and no events until you run '",
+                      kRevivedAccessWarning, "\nreplication and events wait until you run '",
                       kConfirmCopyCommand, "'\n");
 }
 

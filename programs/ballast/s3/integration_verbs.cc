@@ -220,6 +220,11 @@ std::string DescribeBacklog(const api::Webhook& use) {
                       "; ", use.used_percent(), " % of the limit");
 }
 
+std::string ReceiverOf(const api::Webhook& webhook) {
+  if (webhook.arn().empty()) return "see 'mc admin config get ALIAS audit_webhook'";
+  return webhook.origin().empty() ? "NOT CONFIGURED" : webhook.origin();
+}
+
 absl::Status RunWebhookList(client::Command& command) {
   ASSIGN_OR_RETURN(const auto response,
                    command.Call<api::ListWebhooksResponse>(api::ListWebhooksRequest()));
@@ -229,8 +234,7 @@ absl::Status RunWebhookList(client::Command& command) {
                          : "";
   for (const api::Webhook& webhook : response.webhooks()) {
     absl::StrAppend(&text, webhook.name(), "\n  arn      ", webhook.arn(), "\n  receiver ",
-                    webhook.origin().empty() ? "NOT CONFIGURED" : webhook.origin(), ", format ",
-                    webhook.format(), "\n  buckets  ",
+                    ReceiverOf(webhook), ", format ", webhook.format(), "\n  buckets  ",
                     webhook.buckets().empty() ? "none" : absl::StrJoin(webhook.buckets(), " "),
                     "\n  backlog  ", DescribeBacklog(webhook), "\n");
     if (webhook.failing_keys() > 0) {

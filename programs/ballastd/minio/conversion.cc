@@ -327,7 +327,8 @@ std::unique_ptr<SkippedDataWatch> MinioConversion::WatchSkippedData(Store& store
   if (FindLaterRun(record_, source_.paths).has_value()) {
     notes_.push_back(
         absl::StrCat("MinIO has run on ", disks,
-                     " since the conversion, and what it stored then is NOT in this store; ",
+                     " since the conversion. Unless you have imported it, what it stored then is "
+                     "NOT in this store; ",
                      ImportAdvice(source_.paths, !flags_.hosts.empty()),
                      ", which also brings back the objects that you have deleted here"));
     LogWarning("ballastd.conversion_note", {{"what", notes_.back()}});

@@ -174,9 +174,10 @@ TEST_F(MachinesStatusTest, FiveVotersSurviveWhatTheCopiesSurvive) {
   SetObjects(3, 2);
   EXPECT_EQ(Assess().machine_losses, 1u);
   SetObjects(3, 1);
-  EXPECT_THAT(Assess().text,
-              StartsWith("DEGRADED: does not survive the loss of a machine or a disk; "));
+  EXPECT_THAT(Assess().text, StartsWith("DEGRADED: does not survive the loss of a machine; "));
   EXPECT_THAT(Assess().text, HasSubstr("7 objects depend on one machine"));
+  SetObjects(1, 1);
+  EXPECT_THAT(Assess().text, HasSubstr("does not survive the loss of a machine or a disk"));
 }
 
 TEST_F(MachinesStatusTest, TwoMachinesAreDescribedOneByOne) {
