@@ -106,7 +106,7 @@ def main(names: list[str]) -> int:
     linters: list[tuple[str, list[Path], Callable[[list[Path]], str]]] = [
         ("shellcheck", shell, lambda paths: check_together(paths, shellcheck, "shellcheck")),
         ("flake8", python, lambda paths: check_changed(paths, ".flake8", PYTHON, "-m", "flake8")),
-        ("mypy", [file for file in python if not file.is_relative_to(TOP / "tests")],
+        ("mypy", [file for file in python if "tests" not in file.relative_to(TOP).parts],
          lambda paths: check_together(paths, mypy, PYTHON, "-m", "mypy")),
         ("clang-format", cxx + only_formatted,
          lambda paths: check_changed(paths, ".clang-format", "clang-format", "--dry-run", "-Werror")),

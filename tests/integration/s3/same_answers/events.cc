@@ -18,6 +18,7 @@
 #include "importer/s3/identity_import.h"
 #include "tests/integration/s3/same_answers/random_store.h"
 #include "tests/integration/s3/same_answers/raw_records.h"
+#include "tests/support/hex_example.h"
 
 namespace ballast::harness {
 namespace {
@@ -29,11 +30,7 @@ void Require(bool holds, const std::string& problem) {
 void RequireSuccess(const absl::Status& status) { Require(status.ok(), status.ToString()); }
 
 std::string RecommendedReplicationPolicy() {
-  std::string page;
-  std::getline(std::ifstream("docs/recover/replication.md"), page, '\0');
-  const size_t begin = page.find(R"({"Statement")");
-  Require(begin != std::string::npos, "no policy in the manual; run this in the top directory");
-  return page.substr(begin, page.find("```", begin) - begin);
+  return testing::MarkedBlock("docs/recover/replication.md", "json", "standby-policy");
 }
 
 s3::importer::StoreOptions ImportOptionsOf(TestStore& store, bool is_source) {
