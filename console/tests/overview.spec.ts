@@ -37,7 +37,12 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
   }).toPass({ intervals: [0] });
 });
 
-test("the overview says what is stored, and where the space went @full", async ({ page, request, startStore, open }) => {
+test("the overview says what is stored, and where the space went @full", async ({
+  page,
+  request,
+  startStore,
+  open,
+}) => {
   const store = await startStore({ disks: ["a"] });
   const api = await Api.login(request, store, rootKey);
   for (const bucket of ["few", "many"]) await api.s3("PUT", `/${bucket}`);

@@ -37,7 +37,9 @@ export function FeedView<Line extends FeedLine>({ feed, noun, hint, matches = ()
       (!search || textOf(line).toLowerCase().includes(search.toLowerCase())),
   );
   const nodes = Object.keys(feed.nodes).sort();
-  const warnings = nodes.flatMap((name) => (feed.nodes[name] ? `Machine ${name} is not shown: ${feed.nodes[name]}.` : []));
+  const warnings = nodes.flatMap((name) =>
+    feed.nodes[name] ? `Machine ${name} is not shown: ${feed.nodes[name]}.` : [],
+  );
   if (feed.lost > 0) warnings.push(`${formatCount(feed.lost, noun)} came too fast to be shown. Narrow the filters.`);
   const state = held ? "Paused" : feed.connection;
   return (
