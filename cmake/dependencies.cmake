@@ -50,6 +50,16 @@ else()
   target_link_libraries(ballast_highwayhash INTERFACE ${HIGHWAYHASH_LIBRARY})
 endif()
 
+# AES-GCM with VAES (common/security/vector_gcm.cc only). It exists only for x86-64, and conda-forge's OpenSSL is as fast.
+# It is linked statically, so that both architectures have the same dependencies.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT BALLAST_BUILD_SMALL_LIBRARIES)
+  find_library(IPSEC_MB_LIBRARY libIPSec_MB.a)
+  find_file(IPSEC_MB_LICENSE share/doc/libipsec-mb-dev/copyright PATHS /usr)
+  if(IPSEC_MB_LIBRARY AND IPSEC_MB_LICENSE)
+    install(FILES ${IPSEC_MB_LICENSE} DESTINATION ${CMAKE_INSTALL_DOCDIR}/licenses RENAME intel-ipsec-mb COMPONENT runtime)
+  endif()
+endif()
+
 # The allocator of master and ballastd. A master mixes many small allocations with some large ones, for which
 # glibc's allocator is slow. AddressSanitizer brings its own.
 add_library(ballast_allocator INTERFACE)

@@ -43,6 +43,7 @@ install_toolchain() {
   local lists=(scripts/packages/build.txt "$@")
   command -v npm >/dev/null || lists+=(scripts/packages/node.txt)
   [ "$DEBIAN_VERSION" != 13 ] || lists+=(scripts/packages/debian13.txt)
+  [ "$(uname -m)" != x86_64 ] || lists+=(scripts/packages/amd64.txt)
   install_packages "${lists[@]}"
 }
 

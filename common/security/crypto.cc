@@ -8,6 +8,7 @@
 
 #include <climits>
 #include <memory>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "common/base/check.h"
@@ -69,6 +70,7 @@ std::string SealingKeyId(absl::string_view key) {
 }
 
 std::string Seal(absl::string_view key, absl::string_view context, absl::string_view plain) {
+  CHECK_EQ(key.size(), kSealingKeyBytes);
   std::string sealed = RandomBytes(kNonceBytes);
   AesGcm gcm(AesGcm::Direction::kEncrypt);
   gcm.SetKey(key);
@@ -94,59 +96,85 @@ absl::StatusOr<std::string> Unseal(absl::string_view key, absl::string_view cont
 
 namespace {
 
-const unsigned char* Readable(const char* bytes) {
-  return reinterpret_cast<const unsigned char*>(bytes);
-}
 unsigned char* Writable(char* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
 
 // Looking the algorithm up takes a global lock and costs more than encrypting a small object.
-const EVP_CIPHER* GcmAlgorithm() {
-  static const EVP_CIPHER* const kCipher = EVP_CIPHER_fetch(nullptr, "AES-256-GCM", nullptr);
-  return kCipher;
+const EVP_CIPHER* GcmAlgorithm(size_t key_bytes) {
+  static const EVP_CIPHER* const kLong = EVP_CIPHER_fetch(nullptr, "AES-256-GCM", nullptr);
+  static const EVP_CIPHER* const kShort = EVP_CIPHER_fetch(nullptr, "AES-128-GCM", nullptr);
+  return key_bytes == AesGcm::kKeyBytes ? kLong : kShort;
 }
+
+class OpenSslGcm final : public AesGcm::Engine {
+ public:
+  explicit OpenSslGcm(bool encrypts) : encrypts_(encrypts) {}
+
+  void SetKey(absl::string_view key) override {
+    const bool same = std::exchange(key_bytes_, key.size()) == key.size();
+    CHECK(EVP_CipherInit_ex2(context_.get(), same ? nullptr : GcmAlgorithm(key.size()), In(key),
+                             nullptr, encrypts_ ? 1 : 0, nullptr) == 1);
+  }
+  void Begin(absl::string_view nonce, absl::string_view context) override {
+    CHECK(EVP_CipherInit_ex2(context_.get(), nullptr, nullptr, In(nonce), -1, nullptr) == 1);
+    if (!context.empty()) Update(context.data(), context.size(), /*out=*/nullptr);
+  }
+  void Update(const char* in, size_t bytes, char* out) override {
+    CHECK(bytes <= INT_MAX);
+    int written = 0;
+    CHECK(EVP_CipherUpdate(context_.get(), Writable(out), &written, In({in, bytes}),
+                           static_cast<int>(bytes)) == 1);
+  }
+  bool Finish(char* tag) override {
+    EVP_CIPHER_CTX* const raw = context_.get();
+    int written = 0;
+    return (encrypts_ || EVP_CIPHER_CTX_ctrl(raw, EVP_CTRL_GCM_SET_TAG, kTagBytes, tag) == 1) &&
+           EVP_CipherFinal_ex(raw, Writable(tag), &written) == 1 &&
+           (!encrypts_ || EVP_CIPHER_CTX_ctrl(raw, EVP_CTRL_GCM_GET_TAG, kTagBytes, tag) == 1);
+  }
+
+ private:
+  const bool encrypts_;
+  size_t key_bytes_ = 0;
+  const std::unique_ptr<EVP_CIPHER_CTX, void (*)(EVP_CIPHER_CTX*)> context_{EVP_CIPHER_CTX_new(),
+                                                                            EVP_CIPHER_CTX_free};
+};
 
 }  // namespace
 
-AesGcm::AesGcm(Direction direction) : context_(EVP_CIPHER_CTX_new(), EVP_CIPHER_CTX_free) {
-  CHECK(EVP_CipherInit_ex2(context_.get(), GcmAlgorithm(), nullptr, nullptr,
-                           direction == Direction::kEncrypt ? 1 : 0, nullptr) == 1);
+std::unique_ptr<AesGcm::Engine> AesGcm::MakeOpenSslEngine(Direction direction) {
+  return std::make_unique<OpenSslGcm>(direction == Direction::kEncrypt);
+}
+
+AesGcm::AesGcm(Direction direction) {
+  if (&MakeVectorEngine != nullptr) engine_ = MakeVectorEngine(direction);
+  if (engine_ == nullptr) engine_ = MakeOpenSslEngine(direction);
 }
 
 void AesGcm::SetKey(absl::string_view key) {
-  CHECK_EQ(key.size(), kKeyBytes);
-  CHECK(EVP_CipherInit_ex2(context_.get(), nullptr, Readable(key.data()), nullptr, -1, nullptr) ==
-        1);
+  CHECK(key.size() == kKeyBytes || key.size() == kKeyBytes / 2) << key.size();
+  engine_->SetKey(key);
 }
 
 void AesGcm::Begin(absl::string_view nonce, absl::string_view context) {
   CHECK_EQ(nonce.size(), kNonceBytes);
-  CHECK(EVP_CipherInit_ex2(context_.get(), nullptr, nullptr, Readable(nonce.data()), -1, nullptr) ==
-        1);
-  Update(context.data(), context.size(), /*out=*/nullptr);
+  engine_->Begin(nonce, context);
 }
 
 void AesGcm::Update(const char* in, size_t bytes, char* out) {
-  if (bytes == 0) return;
-  CHECK(bytes <= INT_MAX);
-  int written = 0;
-  CHECK(EVP_CipherUpdate(context_.get(), Writable(out), &written, Readable(in),
-                         static_cast<int>(bytes)) == 1);
+  if (bytes > 0) engine_->Update(in, bytes, out);
 }
 
+void AesGcm::WriteTag(char* out) { CHECK(engine_->Finish(out)); }
+
 void AesGcm::AppendTag(std::string& out) {
-  char tag[kTagBytes];
-  int written = 0;
-  CHECK(EVP_CipherFinal_ex(context_.get(), Writable(tag), &written) == 1);
-  CHECK(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_GCM_GET_TAG, kTagBytes, tag) == 1);
-  out.append(tag, kTagBytes);
+  out.resize(out.size() + kTagBytes);
+  WriteTag(out.data() + out.size() - kTagBytes);
 }
 
 bool AesGcm::VerifyTag(absl::string_view tag) {
   char buffer[kTagBytes];
   CHECK_EQ(tag.copy(buffer, kTagBytes), kTagBytes);
-  CHECK(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_GCM_SET_TAG, kTagBytes, buffer) == 1);
-  int written = 0;
-  return EVP_CipherFinal_ex(context_.get(), Writable(buffer), &written) == 1;
+  return engine_->Finish(buffer);
 }
 
 }  // namespace ballast::security

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -32,13 +33,7 @@ std::string Seal(absl::string_view key, absl::string_view context, absl::string_
 absl::StatusOr<std::string> Unseal(absl::string_view key, absl::string_view context,
                                    absl::string_view sealed);
 
-}  // namespace ballast::security
-
-struct evp_cipher_ctx_st;
-
-namespace ballast::security {
-
-// AES-256-GCM over a series of messages. All strings are raw bytes. Concurrency: none.
+// AES-GCM over a series of messages. All strings are raw bytes. Concurrency: none.
 class AesGcm {
  public:
   static constexpr size_t kKeyBytes = 32;
@@ -46,20 +41,38 @@ class AesGcm {
   static constexpr size_t kTagBytes = 16;
   enum class Direction { kEncrypt, kDecrypt };
 
-  explicit AesGcm(Direction direction);
+  class Engine {
+   public:
+    virtual ~Engine() = default;
+    virtual void SetKey(absl::string_view key) = 0;
+    virtual void Begin(absl::string_view nonce, absl::string_view context) = 0;
+    virtual void Update(const char* in, size_t bytes, char* out) = 0;
+    // Writes the tag of an encrypted message, or says whether it is that of a decrypted one.
+    virtual bool Finish(char* tag) = 0;
+  };
+  static std::unique_ptr<Engine> MakeOpenSslEngine(Direction direction);
+  // Several times as fast as OpenSSL before 3.1. Null if the processor lacks VAES or AVX-512.
+  // Only programs that link `vector_gcm` have this function.
+  [[gnu::weak]] static std::unique_ptr<Engine> MakeVectorEngine(Direction direction);
 
+  // With the fastest engine.
+  explicit AesGcm(Direction direction);
+  explicit AesGcm(std::unique_ptr<Engine> engine) : engine_(std::move(engine)) {}
+
+  // Of kKeyBytes for AES-256, or half as many for AES-128.
   void SetKey(absl::string_view key);
   // A key must never encrypt two messages with one nonce. `context` is authenticated, not encrypted.
   void Begin(absl::string_view nonce, absl::string_view context = "");
   // `in` and `out` are equal or do not overlap.
   void Update(const char* in, size_t bytes, char* out);
-  // Ends an encrypted message and appends its tag to `out`.
+  // These two end an encrypted message.
+  void WriteTag(char* out);
   void AppendTag(std::string& out);
   // Ends a decrypted message. If false, its output must not be used.
   [[nodiscard]] bool VerifyTag(absl::string_view tag);
 
  private:
-  std::unique_ptr<evp_cipher_ctx_st, void (*)(evp_cipher_ctx_st*)> context_;
+  std::unique_ptr<Engine> engine_;
 };
 
 }  // namespace ballast::security

@@ -9,20 +9,26 @@
 #include <array>
 #include <cstring>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/base/internal/endian.h"
 #include "absl/base/thread_annotations.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/synchronization/mutex.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/security/crypto.h"
 
 namespace ballast::security {
 namespace {
 
-// In each direction. It stays in the processor's cache together with the plain text.
-constexpr size_t kRecordBufferBytes = KiB(136);
+// The records of one frame. They stay in the processor's cache together with the plain text.
+constexpr size_t kRecordBufferBytes = KiB(264);
 
 using TlsContext = std::shared_ptr<SSL_CTX>;
 using MemoryBio = std::unique_ptr<BIO, decltype(&BIO_free)>;
@@ -47,7 +53,7 @@ bool TrustAuthorities(SSL_CTX* context, const std::string& pem) {
 }
 
 // For both sides. Null if the credentials are malformed.
-TlsContext MakeTlsContext(const Credentials& credentials) {
+TlsContext MakeTlsContext(const Credentials& credentials, SSL_CTX_keylog_cb_func on_secret) {
   const auto certificate = FromPem(credentials.certificate, PEM_read_bio_X509, X509_free);
   const auto key = FromPem(credentials.key, PEM_read_bio_PrivateKey, EVP_PKEY_free);
   TlsContext context(SSL_CTX_new(TLS_method()), SSL_CTX_free);
@@ -64,11 +70,12 @@ TlsContext MakeTlsContext(const Credentials& credentials) {
   // Without resumption, each connection proves a certificate that is valid now.
   SSL_CTX_set_num_tickets(raw, 0);
   SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_keylog_callback(raw, on_secret);
   return context;
 }
 
 // A process has one set of credentials at a time, and parsing them costs more than a handshake.
-TlsContext TlsContextOf(const Credentials& credentials) {
+TlsContext TlsContextOf(const Credentials& credentials, SSL_CTX_keylog_cb_func on_secret) {
   struct Cache {
     absl::Mutex mu;
     Credentials credentials ABSL_GUARDED_BY(mu);
@@ -77,62 +84,129 @@ TlsContext TlsContextOf(const Credentials& credentials) {
   static auto* const cache = new Cache;
   absl::MutexLock lock(&cache->mu);
   if (cache->context == nullptr || cache->credentials != credentials) {
-    cache->context = MakeTlsContext(credentials);
+    cache->context = MakeTlsContext(credentials, on_secret);
     cache->credentials = credentials;
   }
   return cache->context;
 }
 
-// OpenSSL's own read-ahead moves the rest of its buffer for every record, so the buffers are here.
-class TlsStream final : public ByteStream {
+// The protection of the records in one direction (RFC 8446, sections 5.2, 5.3 and 7.3).
+class RecordCipher {
  public:
-  explicit TlsStream(ByteStream& below) : below_(below) {}
+  static constexpr size_t kHeaderBytes = SSL3_RT_HEADER_LENGTH;
+  static constexpr size_t kContentBytesMax = SSL3_RT_MAX_PLAIN_LENGTH;
+  // The header, the content's type and the tag.
+  static constexpr size_t kAddedBytes = kHeaderBytes + 1 + AesGcm::kTagBytes;
 
-  absl::Status Handshake(const Credentials& credentials, bool as_client) {
-    const TlsContext context = TlsContextOf(credentials);
-    if (context != nullptr) ssl_.reset(SSL_new(context.get()));
-    BIO* const bio = ssl_ == nullptr ? nullptr : BIO_new(Method());
-    if (bio == nullptr) return Failure(absl::StatusCode::kUnauthenticated);
-    BIO_set_data(bio, this);
-    BIO_set_init(bio, 1);
-    SSL_set_bio(ssl_.get(), bio, bio);
-    const bool done =
-        as_client ? SSL_set1_host(ssl_.get(), kServerName) == 1 && SSL_connect(ssl_.get()) == 1
-                  : SSL_accept(ssl_.get()) == 1;
-    if (!done || !Flush()) return Failure(absl::StatusCode::kUnauthenticated);
-    output_.reset();
-    return absl::OkStatus();
+  explicit RecordCipher(AesGcm::Direction direction) : gcm_(direction) {}
+
+  void SetSecret(absl::string_view secret) {
+    gcm_.SetKey(Expand(secret, "tls13 key", AesGcm::kKeyBytes / 2));
+    iv_ = Expand(secret, "tls13 iv", AesGcm::kNonceBytes);
+  }
+  bool has_secret() const { return !iv_.empty(); }
+
+  // Writes content.size() + kAddedBytes bytes.
+  void Seal(absl::string_view content, char* record) {
+    const char type = SSL3_RT_APPLICATION_DATA;
+    record[0] = type;
+    absl::big_endian::Store16(record + 1, TLS1_2_VERSION);
+    absl::big_endian::Store16(record + 3, content.size() + kAddedBytes - kHeaderBytes);
+    Begin(record);
+    char* const end = record + kHeaderBytes + content.size();
+    gcm_.Update(content.data(), content.size(), record + kHeaderBytes);
+    gcm_.Update(&type, 1, end);
+    gcm_.WriteTag(end + 1);
   }
 
-  absl::StatusOr<CertificateInfo> PeerCertificate() const {
+  // The content's type; nothing if the record is not the peer's next. Our peers pad no record.
+  std::optional<char> Open(const char* record, size_t content_bytes, char* out) {
+    Begin(record);
+    const char* const end = record + kHeaderBytes + content_bytes;
+    char type = 0;
+    gcm_.Update(record + kHeaderBytes, content_bytes, out);
+    gcm_.Update(end, 1, &type);
+    return gcm_.VerifyTag({end + 1, AesGcm::kTagBytes}) ? std::optional(type) : std::nullopt;
+  }
+
+ private:
+  // HKDF-Expand-Label without a context, for at most one digest.
+  static std::string Expand(absl::string_view secret, const std::string& label, char bytes) {
+    const std::string info = std::string{0, bytes, static_cast<char>(label.size())} + label;
+    return HmacSha256(secret, info + std::string{0, 1}).substr(0, bytes);
+  }
+
+  void Begin(const char* header) {
+    char nonce[AesGcm::kNonceBytes];
+    iv_.copy(nonce, sizeof nonce);
+    absl::big_endian::Store64(nonce + 4, absl::big_endian::Load64(nonce + 4) ^ records_++);
+    gcm_.Begin({nonce, sizeof nonce}, {header, kHeaderBytes});
+  }
+
+  AesGcm gcm_;
+  std::string iv_;
+  uint64_t records_ = 0;
+};
+
+// OpenSSL makes the handshake and hands over its keys, as it would to the kernel. Its own records
+// would cost two more copies on each side, and could not use the faster engine of AesGcm.
+class TlsStream final : public ByteStream {
+ public:
+  TlsStream(ByteStream& below, bool is_client) : below_(below), is_client_(is_client) {}
+
+  // Returns the peer's certificate, as PEM.
+  absl::StatusOr<std::string> Handshake(const Credentials& credentials) {
+    const TlsContext context = TlsContextOf(credentials, OnSecret);
+    const std::unique_ptr<SSL, decltype(&SSL_free)> ssl(
+        context == nullptr ? nullptr : SSL_new(context.get()), SSL_free);
+    BIO* const bio = ssl == nullptr ? nullptr : BIO_new(Method());
+    if (bio == nullptr) return HandshakeFailure();
+    BIO_set_data(bio, this);
+    BIO_set_init(bio, 1);
+    SSL_set_bio(ssl.get(), bio, bio);
+    const bool done =
+        is_client_ ? SSL_set1_host(ssl.get(), kServerName) == 1 && SSL_connect(ssl.get()) == 1
+                   : SSL_accept(ssl.get()) == 1;
     const MemoryBio pem(BIO_new(BIO_s_mem()), BIO_free);
-    X509* const certificate = SSL_get0_peer_certificate(ssl_.get());
-    if (!pem || certificate == nullptr || PEM_write_bio_X509(pem.get(), certificate) != 1) {
-      return absl::UnauthenticatedError("the peer has no certificate");
+    if (!done || !sealer_.has_secret() || !opener_.has_secret() || !pem ||
+        PEM_write_bio_X509(pem.get(), SSL_get0_peer_certificate(ssl.get())) != 1) {
+      return HandshakeFailure();
     }
     char* text = nullptr;
     const auto bytes = static_cast<size_t>(BIO_get_mem_data(pem.get(), &text));
-    return ReadCertificate(std::string(text, bytes));
+    return std::string(text, bytes);
   }
 
   absl::StatusOr<size_t> ReadSome(char* out, size_t bytes) override {
     size_t got = 0;
-    wanted_bytes_ = bytes;
-    if (SSL_read_ex(ssl_.get(), out, bytes, &got) != 1)
-      return Failure(absl::StatusCode::kUnavailable);
-    if (got == bytes && unread_.empty()) input_.reset();
+    while (got == 0 && content_.empty()) {
+      ASSIGN_OR_RETURN(got, OpenRecord(out, bytes));
+    }
+    if (got == 0) content_.remove_prefix(got = content_.copy(out, bytes));
+    if (got == bytes && unread_.empty() && content_.empty()) input_.reset();
     return got;
   }
 
   absl::Status Write(absl::Span<const absl::string_view> pieces) override {
+    size_t needed = 0;
     for (const absl::string_view piece : pieces) {
-      size_t written = 0;
-      if (!piece.empty() && SSL_write_ex(ssl_.get(), piece.data(), piece.size(), &written) != 1) {
-        return Failure(absl::StatusCode::kUnavailable);
+      needed += piece.size() +
+                CeilDiv(piece.size(), RecordCipher::kContentBytesMax) * RecordCipher::kAddedBytes;
+    }
+    const size_t capacity = std::min(needed, kRecordBufferBytes);
+    const auto output = std::make_unique_for_overwrite<char[]>(capacity);
+    size_t filled = 0;
+    for (const absl::string_view piece : pieces) {
+      for (size_t at = 0; at < piece.size(); at += RecordCipher::kContentBytesMax) {
+        const absl::string_view content = piece.substr(at, RecordCipher::kContentBytesMax);
+        if (filled + content.size() + RecordCipher::kAddedBytes > capacity) {
+          RETURN_IF_ERROR(below_.Write({{output.get(), std::exchange(filled, 0)}}));
+        }
+        sealer_.Seal(content, output.get() + filled);
+        filled += content.size() + RecordCipher::kAddedBytes;
       }
     }
-    if (Flush()) output_.reset();
-    return below_status_;
+    return below_.Write({{output.get(), filled}});
   }
 
  private:
@@ -142,12 +216,16 @@ class TlsStream final : public ByteStream {
     static const BIO_METHOD* const method = [] {
       BIO_METHOD* const made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "ballast");
       BIO_meth_set_read_ex(made, [](BIO* bio, char* out, size_t bytes, size_t* got) {
-        *got = Of(bio).TakeInput(out, bytes);
+        TlsStream& stream = Of(bio);
+        stream.below_status_.Update(stream.Fill(1, 0));
+        *got = absl::string_view(stream.unread_.data(), stream.unread_.size()).copy(out, bytes);
+        stream.unread_.remove_prefix(*got);
         return *got > 0 ? 1 : 0;
       });
       BIO_meth_set_write_ex(made, [](BIO* bio, const char* data, size_t bytes, size_t* taken) {
-        *taken = Of(bio).AddOutput(data, bytes);
-        return *taken > 0 ? 1 : 0;
+        absl::Status& status = Of(bio).below_status_;
+        if (status.ok()) status = Of(bio).below_.Write({{data, *taken = bytes}});
+        return status.ok() ? 1 : 0;
       });
       BIO_meth_set_ctrl(made, [](BIO*, int command, long, void*) -> long {
         return command == BIO_CTRL_FLUSH ? 1 : 0;
@@ -157,75 +235,92 @@ class TlsStream final : public ByteStream {
     return method;
   }
 
-  static char* Allocated(std::unique_ptr<char[]>& buffer) {
-    if (buffer == nullptr) buffer = std::make_unique_for_overwrite<char[]>(kRecordBufferBytes);
-    return buffer.get();
+  // `line` is "LABEL CLIENT_RANDOM SECRET".
+  static void OnSecret(const SSL* ssl, const char* line) {
+    const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');
+    const bool of_client = words.front() == "CLIENT_TRAFFIC_SECRET_0";
+    if (!of_client && words.front() != "SERVER_TRAFFIC_SECRET_0") return;
+    TlsStream& stream = Of(SSL_get_rbio(ssl));
+    (of_client == stream.is_client_ ? stream.sealer_ : stream.opener_)
+        .SetSecret(absl::HexStringToBytes(words.back()));
   }
 
-  // These two return 0 on failure.
-  size_t TakeInput(char* out, size_t bytes) {
-    if (unread_.empty()) {
-      if (!Flush()) return 0;
-      absl::Span<char> buffer = absl::MakeSpan(short_input_);
-      if (std::max(bytes, wanted_bytes_) > buffer.size())
-        buffer = {Allocated(input_), kRecordBufferBytes};
-      const absl::StatusOr<size_t> got = below_.ReadSome(buffer.data(), buffer.size());
-      below_status_ = got.status();
-      unread_ = {buffer.data(), got.value_or(0)};
+  // Waits until `bytes` are unread. `wanted` are expected to come. Requires: content_ is empty.
+  absl::Status Fill(size_t bytes, size_t wanted) {
+    if (unread_.size() >= bytes) return absl::OkStatus();
+    absl::Span<char> buffer = absl::MakeSpan(short_input_);
+    if (std::max(bytes, wanted) > buffer.size()) {
+      if (input_ == nullptr) input_ = std::make_unique_for_overwrite<char[]>(kRecordBufferBytes);
+      buffer = {input_.get(), kRecordBufferBytes};
     }
-    const size_t taken = unread_.copy(out, bytes);
-    unread_.remove_prefix(taken);
-    return taken;
-  }
-  size_t AddOutput(const char* data, size_t bytes) {
-    if (bytes > kRecordBufferBytes - output_bytes_ && !Flush()) return 0;
-    const size_t taken = std::min(bytes, kRecordBufferBytes);
-    std::memcpy(Allocated(output_) + output_bytes_, data, taken);
-    output_bytes_ += taken;
-    return taken;
-  }
-
-  bool Flush() {
-    if (output_bytes_ > 0 && below_status_.ok()) {
-      below_status_ = below_.Write({{output_.get(), std::exchange(output_bytes_, 0)}});
+    if (!unread_.empty()) std::memmove(buffer.data(), unread_.data(), unread_.size());
+    unread_ = buffer.first(unread_.size());
+    while (unread_.size() < bytes) {
+      const absl::Span<char> room = buffer.subspan(unread_.size());
+      ASSIGN_OR_RETURN(const size_t got, below_.ReadSome(room.data(), room.size()));
+      unread_ = buffer.first(unread_.size() + got);
     }
-    return below_status_.ok();
+    return absl::OkStatus();
   }
 
-  absl::Status Failure(absl::StatusCode code) const {
+  // Decrypts the next record into `out` and returns its length, or into content_ if it does not fit.
+  absl::StatusOr<size_t> OpenRecord(char* out, size_t room) {
+    RETURN_IF_ERROR(Fill(RecordCipher::kHeaderBytes, room));
+    const size_t record_bytes =
+        RecordCipher::kHeaderBytes + absl::big_endian::Load16(unread_.data() + 3);
+    const size_t bytes = record_bytes - RecordCipher::kAddedBytes;  // wraps if it is too short
+    if (bytes > RecordCipher::kContentBytesMax) {
+      return absl::UnavailableError("TLS: a record has an invalid length");
+    }
+    RETURN_IF_ERROR(Fill(record_bytes, room));
+    char* const content = bytes <= room ? out : unread_.data() + RecordCipher::kHeaderBytes;
+    const std::optional<char> type = opener_.Open(unread_.data(), bytes, content);
+    unread_.remove_prefix(record_bytes);
+    if (type == SSL3_RT_ALERT && bytes == 2) {
+      return absl::UnavailableError(
+          absl::StrCat("TLS: alert: ", SSL_alert_desc_string_long(content[1])));
+    }
+    if (type != SSL3_RT_APPLICATION_DATA) return absl::UnavailableError("TLS: an invalid record");
+    if (content == out) return bytes;
+    content_ = {content, bytes};
+    return 0;
+  }
+
+  absl::Status HandshakeFailure() const {
     const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
     ERR_clear_error();
     if (!below_status_.ok()) return below_status_;
-    return {code, absl::StrCat("TLS: ", reason != nullptr ? reason : "the connection was closed")};
+    return absl::UnauthenticatedError(
+        absl::StrCat("TLS: ", reason != nullptr ? reason : "the connection was closed"));
   }
 
   ByteStream& below_;
-  absl::Status below_status_;
-  // An idle connection has neither of these two.
-  std::unique_ptr<char[]> input_;
-  std::unique_ptr<char[]> output_;
+  const bool is_client_;
+  absl::Status below_status_;  // during the handshake
+  RecordCipher sealer_{AesGcm::Direction::kEncrypt};
+  RecordCipher opener_{AesGcm::Direction::kDecrypt};
+  std::unique_ptr<char[]> input_;  // null while the connection is idle
   std::array<char, KiB(2)> short_input_;
-  absl::string_view unread_;  // in input_ or short_input_
-  size_t wanted_bytes_ = 0;
-  size_t output_bytes_ = 0;
-  std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
+  // Both lie in input_ or short_input_.
+  absl::Span<char> unread_;
+  absl::string_view content_;  // decrypted
 };
 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ByteStream>> ConnectTls(ByteStream& below,
                                                        const Credentials& credentials) {
-  auto stream = std::make_unique<TlsStream>(below);
-  RETURN_IF_ERROR(stream->Handshake(credentials, /*as_client=*/true));
+  auto stream = std::make_unique<TlsStream>(below, /*is_client=*/true);
+  RETURN_IF_ERROR(stream->Handshake(credentials).status());
   return stream;
 }
 
 absl::StatusOr<std::unique_ptr<ByteStream>> AcceptTls(ByteStream& below,
                                                       const Credentials& credentials,
                                                       CertificateInfo& client) {
-  auto stream = std::make_unique<TlsStream>(below);
-  RETURN_IF_ERROR(stream->Handshake(credentials, /*as_client=*/false));
-  ASSIGN_OR_RETURN(client, stream->PeerCertificate());
+  auto stream = std::make_unique<TlsStream>(below, /*is_client=*/false);
+  ASSIGN_OR_RETURN(const std::string certificate, stream->Handshake(credentials));
+  ASSIGN_OR_RETURN(client, ReadCertificate(certificate));
   return stream;
 }
 

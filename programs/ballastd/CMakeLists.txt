@@ -29,5 +29,5 @@ if(BALLAST_GRPC)
       start/earlier_state.cc start/greeting.cc start/key_wrapping.cc start/migrations.cc start/start_record.cc
       start/start_settings.cc start/start_wait.cc
     DEPS ballastd_logic chunkserver_server importer master_server shardctl_server)
-  ballast_binary(ballastd SOURCES main.cc DEPS ballast_allocator ballastd_store grpc_lookups)
+  ballast_binary(ballastd SOURCES main.cc DEPS ballast_allocator ballastd_store grpc_lookups vector_gcm)
 endif()

@@ -38,5 +38,5 @@ if(BALLAST_GRPC)
     ALONE
       server.cc
     DEPS chunkserver_control common_rpc common_cli common_metrics common_routing)
-  ballast_binary(chunkserver SOURCES main.cc DEPS server_main grpc_lookups chunkserver_server)
+  ballast_binary(chunkserver SOURCES main.cc DEPS server_main grpc_lookups vector_gcm chunkserver_server)
 endif()

@@ -46,6 +46,7 @@ ONLY_IN = [
     (r"^raft(/|\.h$)", r"common/raft/log/craft_shim|tests/.*craft"),
     (r"^spdlog/", r"common/base/log\.cc"),
     (r"^isa-l", r"common/base/(crc|reed_solomon)\.cc|importer/minio/"),
+    (r"^intel-ipsec-mb", r"common/security/vector_gcm\.cc"),
     (r"^(boost|openssl)/",
      r"s3/(http|auth|body|integrations)/|catalog/(keys|protocol)/|admin/minio/|importer/minio/|common/security/|"
      r"bench/|tests/"),

@@ -22,6 +22,8 @@ namespace {
 constexpr absl::Duration kRefusalMemory = absl::Seconds(30);  // the server's settings may change
 // Well below kBulkIdleTimeout, so that a server does not close a connection just when it is used again.
 constexpr absl::Duration kReuseWithin = absl::Seconds(30);
+// One key of TLS may protect 2^24.5 full records (RFC 8446, section 5.5), and a request has up to 2^12.
+constexpr int kRequestsPerConnectionMax = 1 << 12;
 constexpr absl::Duration kBusyPauseMin = absl::Milliseconds(5);
 constexpr absl::Duration kBusyPauseMax = absl::Milliseconds(200);
 
@@ -37,6 +39,7 @@ struct BulkDialer::Connection {
   SocketStream socket;
   std::unique_ptr<ByteStream> tls;
   SteadyTime idle_since;
+  int requests = 0;
 };
 
 BulkDialer::BulkDialer(size_t idle_max, absl::Duration connect_timeout,
@@ -59,6 +62,7 @@ std::unique_ptr<BulkDialer::Connection> BulkDialer::TakeIdle(const std::string& 
 }
 
 void BulkDialer::Return(std::unique_ptr<Connection> connection) {
+  if (++connection->requests == kRequestsPerConnectionMax) return;
   connection->idle_since = RealClock().SteadyNow();
   absl::MutexLock lock(&mu_);
   idle_.push_front(std::move(connection));

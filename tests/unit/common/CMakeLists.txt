@@ -13,6 +13,7 @@ ballast_test(env_test LABEL unit
           env/peer_user_test.cc env/semaphore_test.cc env/system_authorities_test.cc env/tcp_socket_test.cc
           env/memory_budget_test.cc env/usable_memory_test.cc
   DEPS common_env test_support)
+ballast_test(tls_stream_test LABEL unit SOURCES security/tls_stream_test.cc DEPS common_security test_support vector_gcm)
 ballast_test(periodic_job_test LABEL unit SOURCES env/periodic_job_test.cc DEPS common_env)
 ballast_test(metrics_test LABEL unit SOURCES metrics/source_test.cc DEPS common_metrics)
 ballast_test(cli_test LABEL unit SOURCES cli/command_line_test.cc cli/config_file_test.cc cli/descriptors_test.cc
