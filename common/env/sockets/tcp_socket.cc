@@ -14,6 +14,7 @@
 #include <cstring>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -77,10 +78,24 @@ bool Attach(const OwnedDescriptor& socket, const TcpEndpoint& endpoint, Call att
   return attach(socket.get(), reinterpret_cast<const sockaddr*>(&v6), sizeof v6) == 0;
 }
 
+// BBR takes the pauses of a reused connection for a slow network, and then paces it at a trickle.
+// Its pacing outlasts a later change, so this precedes the connection. Linux always permits Reno.
+void ReplaceBbr(const OwnedDescriptor& socket) {
+  char name[16] = {};
+  socklen_t bytes = sizeof name - 1;
+  getsockopt(socket.get(), IPPROTO_TCP, TCP_CONGESTION, name, &bytes);
+  if (!absl::StartsWith(name, "bbr")) return;
+  for (const absl::string_view other : {"cubic", "reno"}) {
+    if (setsockopt(socket.get(), IPPROTO_TCP, TCP_CONGESTION, other.data(), other.size()) == 0)
+      break;
+  }
+}
+
 // Invalid on failure.
 OwnedDescriptor Listen(const TcpEndpoint& endpoint) {
   OwnedDescriptor fd(socket(endpoint.family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (fd.get() < 0) return fd;
+  ReplaceBbr(fd);
   SetOption(fd, SOL_SOCKET, SO_REUSEADDR, 1);
   SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
   SetOption(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, kUserTimeoutMs);
@@ -147,6 +162,7 @@ OwnedDescriptor BeginTcpConnect(const TcpEndpoint& endpoint) {
   OwnedDescriptor fd(socket(endpoint.family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (fd.get() < 0) return fd;
   SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  ReplaceBbr(fd);
   if (!Attach(fd, endpoint, connect) && errno != EINPROGRESS) return OwnedDescriptor();
   return fd;
 }

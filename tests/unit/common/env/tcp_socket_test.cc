@@ -34,5 +34,21 @@ TEST(TcpSocketTest, AnAcceptedConnectionProbesASilentPeer) {
   EXPECT_EQ(OptionOf(accepted, IPPROTO_TCP, TCP_KEEPIDLE), 60);
 }
 
+// It can fail only where BBR is the system's default.
+TEST(TcpSocketTest, NeitherSideOfAConnectionUsesBbr) {
+  const std::vector<OwnedDescriptor> listeners = ListenOnTcp("127.0.0.1:0");
+  ASSERT_EQ(listeners.size(), 1U);
+  const OwnedDescriptor client = BeginTcpConnect(*LocalEndpointOf(listeners[0].get()));
+  pollfd pending = {.fd = listeners[0].get(), .events = POLLIN, .revents = 0};
+  ASSERT_EQ(poll(&pending, 1, -1), 1);
+  const OwnedDescriptor accepted(accept(listeners[0].get(), nullptr, nullptr));
+  for (const int socket : {client.get(), accepted.get()}) {
+    char name[17] = {};
+    socklen_t bytes = sizeof name - 1;
+    ASSERT_EQ(getsockopt(socket, IPPROTO_TCP, TCP_CONGESTION, name, &bytes), 0);
+    EXPECT_FALSE(std::string(name).starts_with("bbr"));
+  }
+}
+
 }  // namespace
 }  // namespace ballast
