@@ -70,25 +70,45 @@ template <size_t kStep, typename Word>
   a = b + ((sum << kShift) | (sum >> (32 - kShift)));
 }
 
-template <typename Word, size_t... kSteps>
-[[gnu::always_inline]] inline void Md5Block(Word (&state)[4], const Word (&block)[16],
-                                            std::index_sequence<kSteps...> /*steps*/) {
-  Word next[4] = {state[0], state[1], state[2], state[3]};
-  (Md5Step<kSteps>(next, block), ...);
-  state[0] += next[0];
-  state[1] += next[1];
-  state[2] += next[2];
-  state[3] += next[3];
+// The steps of several inputs alternate, so that the processor works on one while the others wait.
+template <size_t kStep, typename Word, size_t kInputs>
+[[gnu::always_inline]] inline void Md5Steps(Word (&states)[kInputs][4],
+                                            const Word (&blocks)[kInputs][16]) {
+#pragma GCC unroll 4
+  for (size_t i = 0; i < kInputs; ++i) Md5Step<kStep>(states[i], blocks[i]);
 }
 
-void HashBlocks(std::array<uint32_t, 4>& result, const char* data, size_t bytes) {
-  uint32_t state[4] = {result[0], result[1], result[2], result[3]};
-  for (size_t at = 0; at < bytes; at += Md5::kBlockBytes) {
-    uint32_t block[16];
-    std::memcpy(block, data + at, sizeof block);
-    Md5Block(state, block, std::make_index_sequence<64>());
+template <typename Word, size_t kInputs, size_t... kSteps>
+[[gnu::always_inline]] inline void Md5Blocks(Word (&states)[kInputs][4],
+                                             const Word (&blocks)[kInputs][16],
+                                             std::index_sequence<kSteps...> /*steps*/) {
+  Word next[kInputs][4];
+  std::memcpy(next, states, sizeof next);
+  (Md5Steps<kSteps>(next, blocks), ...);
+#pragma GCC unroll 16
+  for (size_t i = 0; i < 4 * kInputs; ++i) {
+    Settle(next[i / 4][i % 4]);
+    states[i / 4][i % 4] += next[i / 4][i % 4];
   }
-  result = {state[0], state[1], state[2], state[3]};
+}
+
+using Md5State = std::array<uint32_t, 4>;
+
+template <size_t kInputs>
+void HashScalar(Md5State* results, const char* const* data, size_t bytes) {
+  uint32_t states[kInputs][4];
+  std::memcpy(states, results, sizeof states);
+  for (size_t at = 0; at < bytes; at += Md5::kBlockBytes) {
+    uint32_t blocks[kInputs][16];
+    for (size_t i = 0; i < kInputs; ++i) std::memcpy(blocks[i], data[i] + at, Md5::kBlockBytes);
+    asm("" : "+m"(blocks));  // the registers are for the states
+    Md5Blocks(states, blocks, std::make_index_sequence<64>());
+  }
+  std::memcpy(results, states, sizeof states);
+}
+
+void HashBlocks(Md5State& state, const char* data, size_t bytes) {
+  HashScalar<1>(&state, &data, bytes);
 }
 
 // Loads eight words of each lane, and transposes them.
@@ -115,35 +135,41 @@ void HashBlocks(std::array<uint32_t, 4>& result, const char* data, size_t bytes)
   }
 }
 
-[[gnu::always_inline]] inline void HashLanes(Md5Words (&result)[4], const char* const* lanes,
+[[gnu::always_inline]] inline void HashLanes(Md5State* results, const char* const* lanes,
                                              size_t bytes) {
-  Md5Words state[4] = {result[0], result[1], result[2], result[3]};
+  Md5Words state[1][4] = {};
+  for (size_t i = 0; i < 4 * Md5::kLanes; ++i) state[0][i % 4][i / 4] = results[i / 4][i % 4];
   for (size_t at = 0; at < bytes; at += Md5::kBlockBytes) {
-    Md5Words block[16];
-    LoadLanes(lanes, at, block);
-    LoadLanes(lanes, at + sizeof(Md5Words), block + 8);
-    Md5Block(state, block, std::make_index_sequence<64>());
+    Md5Words block[1][16];
+    LoadLanes(lanes, at, block[0]);
+    LoadLanes(lanes, at + sizeof(Md5Words), block[0] + 8);
+    Md5Blocks(state, block, std::make_index_sequence<64>());
   }
-  std::memcpy(result, state, sizeof state);
+  for (size_t i = 0; i < 4 * Md5::kLanes; ++i) results[i / 4][i % 4] = state[0][i % 4][i / 4];
 }
 
 #ifdef __x86_64__
-[[gnu::target("avx512f,avx512vl")]] void HashLanesAvx512(Md5Words (&state)[4],
-                                                         const char* const* lanes, size_t bytes) {
-  HashLanes(state, lanes, bytes);
+[[gnu::target("avx512f,avx512vl")]] void HashLanesAvx512(Md5State* states, const char* const* lanes,
+                                                         size_t bytes) {
+  HashLanes(states, lanes, bytes);
 }
-[[gnu::target("avx2")]] void HashLanesAvx2(Md5Words (&state)[4], const char* const* lanes,
+[[gnu::target("avx2")]] void HashLanesAvx2(Md5State* states, const char* const* lanes,
                                            size_t bytes) {
-  HashLanes(state, lanes, bytes);
+  HashLanes(states, lanes, bytes);
 }
 #endif
 
-void HashLanesFastest(Md5Words (&state)[4], const char* const* lanes, size_t bytes) {
+// Both arrays have kLanes valid elements, of which `count` matter. A step on vectors takes up to twice
+// as long as one on integers, and three inputs fill the integer registers.
+void HashFastest(size_t count, Md5State* states, const char* const* lanes, size_t bytes) {
+  if (count == 1) return HashScalar<1>(states, lanes, bytes);
+  if (count == 2) return HashScalar<2>(states, lanes, bytes);
+  if (count == 3) return HashScalar<3>(states, lanes, bytes);
 #ifdef __x86_64__
-  if (__builtin_cpu_supports("avx512vl")) return HashLanesAvx512(state, lanes, bytes);
-  if (__builtin_cpu_supports("avx2")) return HashLanesAvx2(state, lanes, bytes);
+  if (__builtin_cpu_supports("avx512vl")) return HashLanesAvx512(states, lanes, bytes);
+  if (__builtin_cpu_supports("avx2")) return HashLanesAvx2(states, lanes, bytes);
 #endif
-  HashLanes(state, lanes, bytes);
+  HashLanes(states, lanes, bytes);
 }
 
 }  // namespace
@@ -173,30 +199,31 @@ std::string Md5::Finish() {
 
 void Md5::AddTogether(absl::Span<const Lane> lanes, size_t bytes) {
   CHECK(!lanes.empty() && lanes.size() <= kLanes && bytes % kBlockBytes == 0);
-  if (lanes.size() == 1) return lanes[0].hasher->Add({lanes[0].data, bytes});
-  Md5Words state[4] = {};
+  Md5State states[kLanes];
   const char* data[kLanes];
   for (size_t i = 0; i < kLanes; ++i) {
     const Lane& lane = lanes[std::min(i, lanes.size() - 1)];
     CHECK_EQ(lane.hasher->length_bytes_ % kBlockBytes, 0U);
     data[i] = lane.data;
-    for (size_t word = 0; word < 4; ++word) state[word][i] = lane.hasher->state_[word];
+    states[i] = lane.hasher->state_;
   }
-  HashLanesFastest(state, data, bytes);
+  HashFastest(lanes.size(), states, data, bytes);
   for (size_t i = 0; i < lanes.size(); ++i) {
     lanes[i].hasher->length_bytes_ += bytes;
-    for (size_t word = 0; word < 4; ++word) lanes[i].hasher->state_[word] = state[word][i];
+    lanes[i].hasher->state_ = states[i];
   }
 }
 
 namespace {
 
 constexpr size_t kSliceBytes = KiB(128);
+// A long queue lets one input be stored while it is hashed. Several share it, to stay in the processor's cache.
 constexpr size_t kSlicesPerInputMax = 32;
+constexpr size_t kSlicesPerInputMin = 8;
 // Hashing several inputs together takes little longer than hashing one. While there are more inputs than
 // threads, the pool therefore waits for so many to have a slice, unless one has a backlog or its caller waits.
-constexpr size_t kInputsGathered = 4;
-constexpr size_t kBacklogSlices = kSlicesPerInputMax / 2;
+constexpr size_t kInputsGathered = 3;
+constexpr size_t kBacklogSlices = kSlicesPerInputMin * 3 / 4;
 constexpr uint64_t kInPlaceBytes = KiB(512);  // shorter inputs are not worth a thread switch
 
 using Slice = std::unique_ptr<char[]>;
@@ -222,7 +249,10 @@ class HashPool {
   Slice TakeSlice(HashInput& input) {
     std::unique_lock lock(mu_);
     if (threads_.empty() && !StartThread()) return nullptr;
-    if (input.slices.size() >= kSlicesPerInputMax) Await(lock, input, kSlicesPerInputMax * 3 / 4);
+    const size_t share =
+        std::clamp(kSlicesPerInputMax * threads_.size() / std::max<size_t>(open_, 1),
+                   kSlicesPerInputMin, kSlicesPerInputMax);
+    if (input.slices.size() >= share) Await(lock, input, share / 2);
     while (taken_ == slices_max_) {
       if (input.slices.empty()) return nullptr;
       Await(lock, input, input.slices.size() / 2);

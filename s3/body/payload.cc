@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "catalog/protocol/s3_error.h"
 #include "catalog/protocol/target.h"
+#include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "s3/auth/signature_v4.h"
@@ -22,6 +23,8 @@ namespace {
 
 constexpr absl::string_view kSignedChunks = "STREAMING-AWS4-HMAC-SHA256-PAYLOAD";
 constexpr absl::string_view kUnsignedChunks = "STREAMING-UNSIGNED-PAYLOAD-TRAILER";
+// So much stays in the processor's cache until every hasher has seen it.
+constexpr size_t kHashedStepBytes = KiB(256);
 
 // Completing a multipart upload, the checksums in the headers are those of the object.
 bool HeadersSpeakOfObject(const Request& request) {
@@ -166,7 +169,7 @@ absl::StatusOr<size_t> Payload::Read(absl::Span<char> into) {
   if (ended_) {
     return 0;
   }
-  ASSIGN_OR_RETURN(const size_t got, reader_->Read(into));
+  ASSIGN_OR_RETURN(const size_t got, reader_->Read(into.subspan(0, kHashedStepBytes)));
   if (got == 0) {
     RETURN_IF_ERROR(CheckEnd());
     ended_ = true;

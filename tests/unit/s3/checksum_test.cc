@@ -43,6 +43,20 @@ TEST(ChecksumTest, CombinedCrcsEqualTheCrcOfTheWhole) {
   }
 }
 
+TEST(ChecksumTest, Crc64OfLongPiecesEqualsThatOfSingleBytes) {
+  EXPECT_EQ(absl::BytesToHexString(ComputeChecksum(ChecksumKind::kCrc64Nvme, "123456789")),
+            "ae8b14860a799888");
+  const std::string text = RandomText(700);
+  for (size_t length = 3; length <= text.size(); ++length) {
+    const auto whole = MakeHasher(ChecksumKind::kCrc64Nvme);
+    const auto single = MakeHasher(ChecksumKind::kCrc64Nvme);
+    whole->Add({text.data(), 3});
+    whole->Add({text.data() + 3, length - 3});
+    for (size_t i = 0; i < length; ++i) single->Add({&text[i], 1});
+    ASSERT_EQ(whole->Finish(), single->Finish()) << length;
+  }
+}
+
 std::string ReferenceMd5(absl::string_view bytes) {
   unsigned char digest[16];
   EXPECT_EQ(EVP_Digest(bytes.data(), bytes.size(), digest, nullptr, EVP_md5(), nullptr), 1);
