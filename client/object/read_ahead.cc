@@ -75,6 +75,7 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
                         static_cast<uint64_t>(std::max(options.gets_in_flight, 1))};
   if (!options.widen_pieces || range_bytes <= usual.piece_bytes) return usual;
   bool remote = false;
+  bool compressed = false;
   uint64_t aside_pct = 0;  // of a piece: the parity that is read, and a fragment that needs padding
   const auto look = [&](const auto& replicas) {
     remote |= !replicas.empty() && absl::c_none_of(replicas, [&](const v1::ReplicaLocation& r) {
@@ -84,6 +85,7 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
   for (int i = 0; i < std::min(object.chunks_size(), kChunksSampled); ++i) {
     const v1::ChunkInfo& chunk = object.chunks(i);
     look(chunk.replicas());
+    compressed |= chunk.has_stored();
     for (const v1::Stripe::Fragment& fragment : chunk.stripe().fragments()) {
       look(fragment.replicas());
       if (!fragment.replicas().empty() || chunk.length_bytes() > kWholeStripeBytesMax) continue;
@@ -94,10 +96,10 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
     }
   }
   const bool degraded = aside_pct > 0;
-  if (!remote && !degraded) return usual;
+  if (!remote && !degraded && !compressed) return usual;
   const ReadShape wide{
       std::max(usual.piece_bytes, degraded ? kWholeStripeBytesMax : kRemotePieceBytes),
-      std::max<uint64_t>(usual.in_flight, remote ? 2 : 1)};
+      std::max<uint64_t>(usual.in_flight, remote || compressed ? 2 : 1)};
   // With threads, one more piece is being delivered.
   const uint64_t pieces = wide.in_flight == 1 ? 1 : wide.in_flight + 1;
   const uint64_t bytes = std::min(pieces * wide.piece_bytes, range_bytes) *
