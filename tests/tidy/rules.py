@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules on single files and on the tree. Each returns sentences; none is good."""
 
+import itertools
 import os
 import re
 
@@ -182,6 +183,10 @@ def proto(path, text):
             found.append(f"{path}:{number}: no map: its order is not defined")
         if re.match(r"\s*rpc\s", line) and not lines[number - 2].strip().startswith("//"):
             found.append(f"{path}:{number}: an rpc needs its contract above it")
+        if path.endswith("errors.proto") and re.match(r"\s*REASON_(?!UNSPECIFIED)", line):
+            comment = itertools.takewhile(lambda x: x.strip().startswith("//"), reversed(lines[:number - 1]))
+            if not re.match(r"\s*// [A-Z_]{5,}\. \S", ["", *comment][-1]):
+                found.append(f"{path}:{number}: a reason needs its status code and its contract above it")
         if re.match(r"\s*enum\s", line):
             first = next((x for x in lines[number:] if re.match(r"\s*\w+\s*=\s*\d+", x)), "")
             if not re.match(r"\s*\w+_UNSPECIFIED\s*=\s*0", first):

@@ -268,6 +268,9 @@ class PlantedViolationsTest(unittest.TestCase):
                    head + "  // Does A.\n  rpc A(B) returns (C);\n")
         self.finds(rules.proto, "a.proto", head + "enum E {\n  E_A = 0;\n",
                    head + "enum E {\n  E_UNSPECIFIED = 0;\n")
+        for bad in ("", "  // It is gone.\n", "  // NOT_FOUND. Another is gone.\n  REASON_B = 2;\n"):
+            self.finds(rules.proto, "errors.proto", head + bad + "  REASON_A = 1;\n",
+                       head + "  // NOT_FOUND. It is\n  // gone.\n  REASON_A = 1;\n")
         self.finds(rules.proto, "a.proto", "package other;\n", head)
 
     def test_tree_rules(self):

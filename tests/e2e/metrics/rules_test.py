@@ -62,6 +62,10 @@ class RulesTest(unittest.TestCase):
         self.assertEqual({check["alertname"] for test in tests for check in test["alert_rule_test"]
                           if check["exp_alerts"]}, set(names))
 
+    def test_the_table_of_the_manual_lists_exactly_these_alerts(self):
+        cells = re.findall(r"(?m)^\|([^|]*)\|", (TOP / "docs/recover/findings.md").read_text())
+        self.assertCountEqual(re.findall(r"`(Ballast\w+)`", " ".join(cells)), [rule["alert"] for rule in RULES])
+
     @needs_promtool
     def test_the_rules_pass_their_tests(self):
         promtool("check", "rules", MONITORING / "alerts.yml")
