@@ -20,6 +20,7 @@
 #include "common/env/files/file_system.h"
 #include "common/rpc/peers/controller_route.h"
 #include "common/rpc/peers/health_check.h"
+#include "common/rpc/peers/patience.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server/direct_call.h"
 #include "common/rpc/server/own_address.h"
@@ -37,6 +38,9 @@ namespace {
 
 // A server that does not accept a connection for this long is passed over for another replica.
 constexpr absl::Duration kReadConnectTimeout = absl::Seconds(2);
+// A controller without a majority says who the cluster is, but has no settings. A client for one
+// operation waits for an election, and leaves the rest of its time to that operation.
+constexpr absl::Duration kCountedSettingsWait = absl::Seconds(5);
 
 // Reads and writes have different ideas of a slow server: a reader has other replicas to go to, while
 // a writer waits for other machines' disks. One that is silent is given up by both.
@@ -245,7 +249,9 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
           });
     }
   }
+  absl::Duration settings_wait = absl::InfiniteDuration();
   if (options.connect_is_counted) {
+    settings_wait = AdaptedTimeout(kCountedSettingsWait);
     const absl::Duration took = RealClock().SteadyNow() - begin;
     for (RetryLimits* limits :
          {&options.retry, &options.chunk_write_retry, &options.chunk_read_retry}) {
@@ -263,7 +269,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
       std::make_unique<State>(std::move(options), std::move(known), std::move(controller),
                               std::move(masters), std::move(chunks))));
   if (answers) {
-    const auto registry = client->state_->source.CurrentRegistry();
+    const auto registry = client->state_->source.CurrentRegistry(settings_wait);
     if (registry.ok()) {
       client->state_->inline_bytes = registry->settings().inline_bytes();
     } else if (!IsRetryable(registry.status()) || absl::IsCancelled(registry.status())) {

@@ -123,6 +123,8 @@ std::string Advice(const absl::Status& status) {
       return "nothing was stored; try again";
     case v1::REASON_CHUNK_UNAVAILABLE:
       return "'ballast disk list' shows which disks are missing";
+    case v1::REASON_NOT_LEADER:
+      return "a leader needs a majority of the voters; 'ballast status' shows which are missing";
     case v1::REASON_WRONG_CLUSTER:
       return "check --cluster or BALLAST_CLUSTER";
     default:

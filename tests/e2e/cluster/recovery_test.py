@@ -54,9 +54,10 @@ class RecoveryTest(MachinesCase):
         self.wait_for("b has the whole log", lambda: a.query("status")["members"],
                       lambda members: len({member["durable_index"] for member in members}) == 1)
         a.kill()
-        status = b.run("ballast", "status").stdout
+        status = b.run("ballast", "status", "--timeout=10m").stdout  # it does not wait for a leader
         self.assertRegex(status, f"(?s)FAILING.*ballastd --recover {self.cluster_id} .*machine a does not respond")
         self.assertNotRegex(status, "shard|master")
+        self.assert_one_line(b.run("ballast", "machine", "list", "--timeout=1s"), "majority.*ballast status")
         b.stop()
         b.start("--recover", self.cluster_id)
         self.load.verify(b)
