@@ -128,12 +128,12 @@ class Assessment {
         return finding.code() == Finding::CODE_JOB_FAILING;
       });
       Add(MakeFinding(Finding::CODE_REDUNDANCY_UNKNOWN, Finding::SEVERITY_UNKNOWN, {},
-                      Headline("")));
+                      Headline({})));
     }
     if (const auto advice = AssessBackupLocations(status_)) Add(*advice);
     result_.capacity = MeasureCapacity(status_, groups);
     result_.failure_domain = machines_.noun();
-    Render(Headline(machine_losses.headline));
+    Render(Headline(machine_losses));
     return std::move(result_);
   }
 
@@ -544,9 +544,10 @@ class Assessment {
     details_.insert(details_.end(), notes.begin(), notes.end());
   }
 
-  std::string Headline(const std::string& of_machines) const {
+  std::string Headline(const MachineLosses& of_machines) const {
     if (!result_.known) return absl::StrCat("redundancy unknown: ", unknown_);
     if (fatal_.directories == 0) return "data is unavailable";
+    if (disks_.empty()) return "the store has no disk";
     const uint32_t disks = *result_.disk_losses;
     const uint32_t directories = *result_.directory_losses;
     std::string text = disks == 0 ? "does not survive the loss of a disk"
@@ -556,10 +557,11 @@ class Assessment {
       text += disks == 0 ? absl::StrCat(", because copies share a device (", any, " may fail)")
                          : ", or of " + any;
     }
-    if (disks == 0 && directories == 0 && of_machines.starts_with("does not survive")) {
-      return of_machines + " or a disk";
+    if (disks == 0 && directories == 0 && of_machines.losses == 0u &&
+        of_machines.two_machines.empty()) {
+      return of_machines.headline + " or a disk";
     }
-    return of_machines.empty() ? text : absl::StrCat(of_machines, "; ", text);
+    return of_machines.losses.has_value() ? absl::StrCat(of_machines.headline, "; ", text) : text;
   }
 
   const ClusterStatus& status_;

@@ -117,6 +117,13 @@ TEST_F(RedundancyRulesTest, TheSeparateProgramsGetANewDiskFromAChunkServer) {
   EXPECT_THAT(Assess().warnings, advises_a_server);
 }
 
+TEST_F(RedundancyRulesTest, AStoreWithoutDisksClaimsToSurviveNothing) {
+  AddServers({}, 3);
+  AddControllers({11, 12, 13});
+  AddGroup({21, 22, 23});
+  EXPECT_EQ(Assess().text, "DEGRADED: the store has no disk; too few disks can take new objects");
+}
+
 TEST_F(RedundancyRulesTest, TheSpaceOfDeletedObjectsOfAllGroupsIsAvailable) {
   Standalone({1, 2}, 2);
   v1::ListServersResponse other_group;
