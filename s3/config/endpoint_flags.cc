@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "common/base/ip_network.h"
 #include "common/base/status_macros.h"
+#include "common/security/certificate_host.h"
 #include "common/types/error.h"
 
 namespace ballast::s3 {
@@ -186,6 +187,7 @@ std::string EndpointFlags::Url(int port) const {
   std::string host = domains.empty() ? std::string(HostOfAddress(listen)) : domains.front();
   if (host.empty() || host == "0.0.0.0" || host == "[::]") {
     host = "127.0.0.1";
+    if (!tls_key.empty()) host = security::HostOfCertificate(tls_certificate, host);
   }
   return absl::StrCat(tls_key.empty() ? "http://" : "https://", host, ":", port);
 }

@@ -47,6 +47,16 @@ class StartupTest(StoreCase):
         self.assertIn("http://localhost:", self.url)
         self.assert_files(self.s3("minio-admin", "from-a-file"))
 
+    def test_the_printed_address_is_one_that_the_certificate_covers(self):
+        for names, host in (("DNS:*.s3.test,IP:127.0.0.2,DNS:localhost", "localhost"),
+                            ("DNS:localhost,IP:127.0.0.1", "127.0.0.1")):
+            self.call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                      "-keyout", "key", "-out", "chain", "-subj", "/CN=s3", "-addext", f"subjectAltName={names}")
+            greeting = self.start(BALLASTD, "disk", "--listen", ":0", "--tls-certificate", "chain", "--tls-key", "key")
+            self.assertRegex(self.url, f"^https://{host}:")
+            self.assertIn(f"S3 endpoint  {self.url}\n", greeting)
+            self.stop()
+
     def test_the_container_serves_its_volume_by_default(self):
         self.start(ENTRY_POINT, "ballastd", BALLAST_DATA="volume")
         self.assertEqual(self.disks(), ["volume"])
