@@ -68,6 +68,7 @@ class OneDiskTest(DisksCase):
         before = self.fingerprint("disk")
 
         survey = self.convert("disk", "--dry-run")  # needs no store
+        self.assertIn("also counts what the store already has", survey["errors"])
         self.start_destination()
         report = self.convert("disk")
         for count in ("buckets", "versions_copied", "bytes_copied", "delete_markers_copied"):

@@ -379,6 +379,8 @@ absl::Status RunImport(client::Command& command, ImportArguments arguments) {
   if (arguments.from_disks && arguments.options.dry_run) {
     Report report(/*dry_run=*/true);
     RETURN_IF_ERROR(DiskImportOf(command, arguments).Survey(report).status());
+    if (!command.options.quiet)
+      client::Note("this reads only the disks, so it also counts what the store already has");
     return PrintReport(command, report);
   }
   if (arguments.options.consume && command.admin == nullptr) {
