@@ -61,8 +61,8 @@ absl::Status CheckOnlySource(Call& call, const std::string& peer) {
   return absl::OkStatus();
 }
 
-absl::Status CheckReaches(Call& call, const s3::Destination& destination,
-                          const StepRequest& request) {
+absl::Status CheckReaches(Call& call, s3::Destination destination, const StepRequest& request) {
+  destination.name = "--url";  // for errors: the user has not added this destination
   Peer peer(destination, call.cancel);
   absl::StatusOr<api::SwitchState> state = peer.State(/*brief=*/true);
   if (absl::IsUnauthenticated(state.status())) {

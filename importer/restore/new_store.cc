@@ -17,6 +17,7 @@
 #include "catalog/buckets/buckets.h"
 #include "catalog/buckets/expiry_clock.h"
 #include "catalog/buckets/replication_store.h"
+#include "catalog/config/stored_config.h"
 #include "catalog/documents/interim_policy.h"
 #include "catalog/documents/object_lock.h"
 #include "catalog/documents/replication_rules.h"
@@ -115,6 +116,15 @@ absl::Status InheritDestinations(const RestoreJob& job) {
   return absl::OkStatus();
 }
 
+// A node restarts when it sees a new id, but the source's request was for the source's nodes.
+std::string WithoutRestartRequest(const std::string& key, std::string text) {
+  if (key != s3::config::kRecordKey) return text;
+  nlohmann::json record = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!record.contains("restart_id")) return text;
+  record["restart_id"] = "";
+  return client::RecordText(record);
+}
+
 // Lifecycle rules continue at the time of the copy.
 absl::Status SetLifecycleClockBack(const RestoreJob& job, const StorePlan& plan) {
   const uint64_t unix_ms =
@@ -201,9 +211,9 @@ absl::Status NewStore::StoreRecord(const Description::Record& record, Tally& tal
   }
   std::optional<uint64_t> generation;
   if (kind->secrets == client::RecordKind::Secrets::kAccessKey) generation = 0;
+  const std::string text = WithoutRestartRequest(record.key(), ResealedText(record, sealing_key_));
   absl::Status status = client::Records(job_.client)
-                            .Store(record.key(), ResealedText(record, sealing_key_), generation,
-                                   metadata, &job_.cancel)
+                            .Store(record.key(), text, generation, metadata, &job_.cancel)
                             .status();
   if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) return status;
   tally.notes.Add("kept as this store has it", client::RecordSubject(record.key()));

@@ -35,6 +35,15 @@ constexpr CurlNumber kConnectSeconds = 15;
 constexpr CurlNumber kUncancellableSeconds = 10;
 constexpr CurlNumber kProbeSeconds = 5;
 
+// How to give the store of this name a certificate authority. Empty if no flag does that.
+std::string AuthorityAdvice(const std::string& name) {
+  const std::string advice = "; name a private certificate authority with ";
+  if (name == "source" || name == "destination" || name == "endpoint")
+    return absl::StrCat(advice, "--", name, "-ca");
+  if (name == "destination --url") return advice + "--ca-file";  // of a switch
+  return name.starts_with("destination ") ? advice + "'ballast destination set --ca-file'" : "";
+}
+
 }  // namespace
 
 // The multi handle owns the socket, and lets the caller pull a response at its own pace.
@@ -237,13 +246,7 @@ class HttpClient::Transfer final : public HttpResponse {
     const std::string text = absl::StrCat(
         client_.options_.name, ": ", error_text_[0] != 0 ? error_text_ : curl_easy_strerror(code));
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
-      // A destination of replication is called "destination NAME", and has no flag of its name.
-      const std::string& name = client_.options_.name;
-      const std::string flag = absl::StartsWith(name, "destination ")
-                                   ? "'ballast destination set --ca-file'"
-                                   : absl::StrCat("--", name, "-ca");
-      return absl::FailedPreconditionError(
-          absl::StrCat(text, "; name a private certificate authority with ", flag));
+      return absl::FailedPreconditionError(text + AuthorityAdvice(client_.options_.name));
     }
     absl::Status status = absl::UnavailableError(
         code == CURLE_SSL_CONNECT_ERROR ? text + "; if the port has no TLS, use http://" : text);

@@ -5,6 +5,7 @@ import base64
 import json
 import os
 import unittest
+from unittest import mock
 
 from cluster_case import TOP, full_only, poll_until
 from conda_tools import needs
@@ -130,6 +131,9 @@ class RoundTripTest(RestoreCase):
         subscribe(source.s3, "site", rule("hook"))
         self.admin(source, "ChangeConfig", set_lines="audit_webhook enable=off auth_token=a-token")
         self.admin(source, "PutOpenIdProvider", name="sso", issuer="i", jwks=JWKS, client_id="a", client_secret="b")
+        self.admin(source, "RestartNodes")
+        source.kill()
+        source.start()
         self.replicate(source, copy, "--remote-prefix", "acme-")
         for prefix, text in (("other-", "begins a new copy"), ("Acme", "lowercase")):
             self.assertIn(text, source.run("replicate", "add", "--all", "offsite", "--remote-prefix", prefix,
@@ -140,6 +144,8 @@ class RoundTripTest(RestoreCase):
         self.assertIn(len(kept), (4, 5))  # one more across midnight
         self.replicate(self.new_ballast("empty"), copy, "--remote-prefix", "acme-")
         self.restore(new, copy, key=self.key_of(source))
+        self.assertEqual(['"restart_id":""' in store.run("get", ".ballast/access_keys/.config/server", "-")
+                          for store in (source, new)], [False, True])
         new.kill()
         new.start()
         self.assertIn("a-token", self.admin(new, "ShowConfig", with_secrets=True)["text"])
@@ -258,6 +264,10 @@ class StoredCopyTest(RestoreCase):
         before = new.query("key", "list")
         self.assertIn("needs the sealing key", self.restore(new, copy, key=self.key_of(new), status=1))
         self.assertIn("sealing-key export", self.restore(new, copy, key="no key", status=2))
+        untrusted = self.untrusted_url(new)
+        for store, flag in ((copy, "--source-ca"), (new, "--destination-ca")):
+            with mock.patch.object(store, "url", untrusted):
+                self.assertIn(f"authority with {flag}", self.restore(new, copy, status=1))
         files, site = recovery_files(copy), copy.buckets["site"].keys
         for objects, key in ((site, "open"), (files, max(name for name in files if "journal" in name))):
             lost = objects.pop(key)

@@ -99,6 +99,8 @@ class SwitchChecksTest(WholeStoreCase):
 
     def test_a_dry_run_refuses_the_url_of_another_store(self):
         self.assertIn("another store responds", self.move("switch", "--dry-run", url=self.away.url, status=1))
+        self.assertIn("authority with --ca-file",
+                      self.move("switch", "--dry-run", url=self.untrusted_url(self.home), status=1))
         self.assertNotIn("cannot check", self.move("switch", "--dry-run"))
 
     def test_the_only_ballast_needs_no_name(self):

@@ -2,8 +2,10 @@
 """What the tests of `replicate add --all` share."""
 
 import json
+import ssl
 
 from admin_case import HttpCaller
+from faulty_proxy import FaultyProxy
 from replication_case import StoresCase
 from s3_errors import error_code
 from s3_stores import Ballast
@@ -26,6 +28,14 @@ class WholeStoreCase(StoresCase):
         done = HttpCaller(store.url, *(keys or store.keys)).admin(method, request)
         self.assertEqual(done.code, code, done.text)
         return done.responses[0] if done.responses else done.text
+
+    def untrusted_url(self, store):
+        """Another address of the store, with a self-signed certificate."""
+        store.call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                   "-subj", "/CN=untrusted", "-keyout", "tls.key", "-out", "tls.pem")
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(store.directory / "tls.pem", store.directory / "tls.key")
+        return FaultyProxy(self, store.url, tls).url
 
     def add_user(self, store, name, *policies, **fields):
         """Its key has its name."""

@@ -196,8 +196,9 @@ absl::Status RunRestore(client::Command& command, RestoreArguments arguments) {
         "run this on a machine of the new store, or with --cluster and an administrator's "
         "--credentials");
   }
-  s3::importer::RemoteStore copy(s3::StoreOptionsOf(arguments.copy), kRestoreRetries,
-                                 command.cancel);
+  s3::importer::StoreOptions copy_options = s3::StoreOptionsOf(arguments.copy);
+  copy_options.name = "source";  // as in its flags
+  s3::importer::RemoteStore copy(std::move(copy_options), kRestoreRetries, command.cancel);
   ASSIGN_OR_RETURN(const CopySource source,
                    OpenCopySource(copy, arguments.sealing_key, arguments.generation));
   arguments.copy.predecessors.assign(source.description.predecessors().begin(),
@@ -226,7 +227,7 @@ namespace ballast::s3 {
 
 void AddRestoreCopyVerb(client::Verbs& verbs) {
   const auto arguments = std::make_shared<recovery::RestoreArguments>();
-  arguments->endpoint.name = "this store";
+  arguments->endpoint.name = "destination";
   arguments->endpoint.url = "http://127.0.0.1:9000";
   recovery::RestoreOptions& options = arguments->options;
   verbs
