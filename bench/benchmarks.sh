@@ -28,7 +28,7 @@ bench_bundles() {
 
 bench_clients() {
   local script
-  install_packages <(echo 'python3-boto3 boto3') >&2
+  install_packages <(printf '%s\n' 'python3-boto3 boto3' 'python3-awscrt -') >&2
   build_unless_given ballastd
   for script in bench/clients/*_transfer.py; do (run_script "${script#bench/}" "$@"); done
 }

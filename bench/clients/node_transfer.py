@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Large transfers with the Node package and with the AWS SDK for JavaScript, against one ballastd on loopback."""
+"""Transfers with the Node package and with the AWS SDK for JavaScript, against one ballastd on loopback."""
 
 import argparse
 import json
@@ -17,7 +17,7 @@ INSTALL = ("for file in lib test_tools node_package; do . scripts/$file.sh; done
 ACCESS_KEY, SECRET_KEY = "bench", "bench-secret"
 
 
-def measure(directory: str, mib: int, rounds: int) -> Report:
+def measure(directory: str, mib: int, rounds: int, only: str) -> None:
     cluster, s3 = f"127.0.0.1:{free_ports(16)[0]}", f"127.0.0.1:{free_ports(1)[0]}"
     environment = {
         "PATH": f"{BINARIES.resolve()}:{os.environ['PATH']}", "HOME": directory,
@@ -34,24 +34,27 @@ def measure(directory: str, mib: int, rounds: int) -> Report:
             if not any("ballast status" in line for line in server.stdout or []):
                 raise RuntimeError(f"ballastd did not start: {log.read_text()[-2000:]}")
             lines = subprocess.check_output(["node", Path(__file__).with_suffix(".js"), directory, str(mib),
-                                             str(rounds)], env=environment, text=True).splitlines()
+                                             str(rounds), only], env=environment, text=True).splitlines()
         finally:
             server.kill()
-    report = Report("node")
+    small, large = Report("node"), Report("node")
     for result in map(json.loads, lines):
-        report.add(result["client"], result["row"], mib / result["seconds"])
-    return report
+        report, amount = (small, result["calls"]) if "calls" in result else (large, mib)
+        report.add(result["client"], result["row"], amount / result["seconds"])
+    small.print_table("Node, one call at a time, per second")
+    large.print_table(f"Node, {mib} MiB, in MiB/s")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--mib", type=int, default=512, help="the size of the object")
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rows", default="", help="a regular expression for the rows to measure")
     parser.add_argument("--directory", type=Path, default=TOP / "build", help="for the store and the files")
     arguments = parser.parse_args()
     subprocess.run(["bash", "-ec", INSTALL], cwd=TOP, check=True)
     with tempfile.TemporaryDirectory(prefix="ballast-bench-", dir=arguments.directory.resolve()) as directory:
-        measure(directory, arguments.mib, arguments.rounds).print_table(f"Node, {arguments.mib} MiB, in MiB/s")
+        measure(directory, arguments.mib, arguments.rounds, arguments.rows)
 
 
 if __name__ == "__main__":
