@@ -31,6 +31,7 @@ _CHANNEL_OPTIONS = (
     ("grpc.enable_retries", 0),
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.max_receive_message_length", 64 << 20),
+    ("grpc.experimental.tcp_max_read_chunk_size", 64 << 10),  # grpcio copies each read twice, best within the cache
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1000),
     ("grpc.min_reconnect_backoff_ms", 3000),  # in spite of its name, the timeout of a connection attempt

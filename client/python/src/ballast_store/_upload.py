@@ -1,63 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """A put, with its attempts."""
 
-import collections
-import threading
 from typing import Any, Iterator
 
 import grpc
-from crc32c import crc32c
 
 from ._connection import OBJECTS, Connection, wire
+from ._content import extend_crc32c, field_prefix
+from ._queue import Queue
 from ._source import Buffer, Source
 from .errors import checksum_mismatch, not_executed, outcome_unknown
 from .objects import PutResult
 
-_QUEUED_MESSAGES_MAX = 2
-_DATA_TAG = wire.PutRequest.DATA_FIELD_NUMBER << 3 | 2
-
 
 def _serialized(fields: Any, data: Buffer) -> bytes:
     """`fields` with `data` appended as its field. This copies the data once, and protobuf would three times."""
-    prefix, length = bytearray([_DATA_TAG]), len(data)
-    while length > 0x7f:
-        prefix.append(length & 0x7f | 0x80)
-        length >>= 7
-    prefix.append(length)
-    return b"".join((fields.SerializeToString(), prefix, data))
-
-
-class _Queue:
-    """Hands messages to gRPC's thread. The source is thus read by the caller's, where its exceptions belong."""
-
-    def __init__(self) -> None:
-        self._changed = threading.Condition()
-        self._messages: collections.deque[bytes] = collections.deque()
-        self._closed = False
-
-    def put(self, message: bytes) -> bool:
-        """False if the queue is closed."""
-        with self._changed:
-            self._changed.wait_for(lambda: self._closed or len(self._messages) < _QUEUED_MESSAGES_MAX)
-            if not self._closed:
-                self._messages.append(message)
-                self._changed.notify_all()
-            return not self._closed
-
-    def close(self) -> None:
-        with self._changed:
-            self._closed = True
-            self._changed.notify_all()
-
-    def __iter__(self) -> Iterator[bytes]:
-        while True:
-            with self._changed:
-                self._changed.wait_for(lambda: self._closed or self._messages)
-                if not self._messages:
-                    return
-                message = self._messages.popleft()
-                self._changed.notify_all()
-            yield message
+    return b"".join((fields.SerializeToString(), field_prefix(wire.PutRequest.DATA_FIELD_NUMBER, len(data)), data))
 
 
 class Upload:
@@ -81,7 +39,7 @@ class Upload:
         fields.CopyFrom(self._header)
         self._crc = 0
         for piece, last in self._source.pieces():
-            self._crc = crc32c(piece, self._crc)
+            self._crc = extend_crc32c(piece, self._crc)
             if last:
                 fields.last, fields.crc32c = True, self._crc
             yield _serialized(fields, piece), last
@@ -92,7 +50,8 @@ class Upload:
         if self._source.is_one_piece:
             return self._connection.unary(address, OBJECTS + "Put", next(self._messages())[0], self._connection.seconds,
                                           self._connection.signature("Put", self._header.key))
-        queue = _Queue()
+        # The caller's thread reads the source, so that it gets the source's exceptions.
+        queue: Queue[bytes] = Queue()
         call = self._connection.start_upload(address, self._header.key, iter(queue))
         complete = False  # the server commits nothing without the last message
         try:

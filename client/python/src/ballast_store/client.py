@@ -3,20 +3,20 @@
 
 import contextlib
 import functools
-import io
 import os
 from pathlib import Path
 from typing import Iterable, Iterator, Mapping, Protocol, Sequence, overload
 
 from ._access_key import AccessKey
 from ._connection import Connection, wire
+from ._content import joined
 from ._grpc_admin import GrpcTransport
-from ._source import Buffer, Readable, Source
+from ._source import PIECE_BYTES, Buffer, Readable, Source
 from ._upload import Upload
 from .admin import Admin
 from .download import Download
 from .errors import BallastError, GenerationMismatch, NotFound, invalid_argument
-from .files import output, write_all
+from .files import output, write_all, write_behind
 from .objects import ObjectInfo, Prefix, PutResult, object_info
 
 _RESTARTS_MAX = 3
@@ -112,9 +112,7 @@ class Client:
         while True:
             try:
                 with self.stream(key, offset=offset, length=length, if_generation_match=if_generation_match) as pieces:
-                    content = io.BytesIO()  # unlike join(), it does not need twice the memory
-                    content.writelines(pieces)
-                    return content.getvalue()
+                    return joined(pieces._views(), pieces._length)
             except GenerationMismatch:
                 if restarts == 0:
                     raise
@@ -130,9 +128,12 @@ class Client:
         with contextlib.ExitStack() as stack:
             download = stack.enter_context(
                 self.stream(key, offset=offset, length=length, if_generation_match=if_generation_match))
-            out = stack.enter_context(output(target, fsync)) if isinstance(target, (str, os.PathLike)) else target
-            for piece in download:
-                write_all(out, piece)
+            file = stack.enter_context(output(target, fsync)) if isinstance(target, (str, os.PathLike)) else None
+            if file and file.seekable() and download._length > PIECE_BYTES:
+                write_behind(file, download._views())
+            else:
+                for piece in download._views():
+                    write_all(file or target, piece)
         return download.info
 
     def stream(self, key: str, *, offset: int = 0, length: int | None = None,

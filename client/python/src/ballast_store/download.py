@@ -2,13 +2,14 @@
 """A get that continues at another machine."""
 
 import contextlib
-from typing import Any, Generator
-
-from crc32c import crc32c
+from typing import Any, Generator, Iterator
 
 from ._connection import OBJECTS, Connection, wire
+from ._content import extend_crc32c, field_prefix, retain_freed_memory
 from .errors import BallastError, checksum_mismatch
 from .objects import ObjectInfo, object_info
+
+_LARGE_PREFIX_BYTES = 4  # of a field of 16 KiB up to 2 MiB
 
 
 class Download:
@@ -22,14 +23,17 @@ class Download:
 
     def __init__(self, connection: Connection, request: Any) -> None:
         self._items = _receive(connection, request)
-        self.info = next(self._items)
+        self.info, self._length = next(self._items)
 
     def __iter__(self) -> "Download":
         return self
 
     def __next__(self) -> bytes:
-        piece: bytes = next(self._items)
-        return piece
+        return bytes(next(self._items))
+
+    def _views(self) -> Iterator[bytes | memoryview]:
+        """The remaining pieces, without a copy."""
+        return self._items
 
     def close(self) -> None:
         self._items.close()
@@ -41,20 +45,30 @@ class Download:
         self.close()
 
 
+def _data_of(message: bytes) -> bytes | memoryview:
+    """A view if the GetResponse consists of large data. Protobuf would copy that twice."""
+    data = memoryview(message)[_LARGE_PREFIX_BYTES:]
+    if message[:_LARGE_PREFIX_BYTES] != field_prefix(wire.GetResponse.DATA_FIELD_NUMBER, len(data)):
+        return bytes(wire.GetResponse.FromString(message).data)
+    retain_freed_memory()
+    return data
+
+
 def _attempt(connection: Connection, address: str, request: Any) -> Generator[Any, None, None]:
     """Yields the ObjectInfo, and then the pieces."""
     connection.prepare(address, probe=False)
     headers = (("ballast-crc32c", "optional"), *connection.signature("Get", request.key))
     with contextlib.closing(connection.stream(address, OBJECTS + "Get", request.SerializeToString(), headers)) as call:
-        for number, response in enumerate(map(wire.GetResponse.FromString, call)):
+        for number, message in enumerate(call):
             if number == 0:
-                yield object_info(response.object)
-            if data := response.data:
+                first = wire.GetResponse.FromString(message)
+                yield object_info(first.object)
+            if data := _data_of(message) if number else first.data:
                 yield data
 
 
 def _receive(connection: Connection, request: Any) -> Generator[Any, None, None]:
-    """Yields the ObjectInfo, and then the pieces. `request` always describes what is still missing."""
+    """Yields the ObjectInfo with the length to read, and then the pieces. `request` describes what is still missing."""
     failover = connection.failover("read")
     info = None
     verifies = False
@@ -72,14 +86,14 @@ def _receive(connection: Connection, request: Any) -> Generator[Any, None, None]
                     request.if_generation_match = info.generation
                     verifies = request.length_bytes == info.size and not info.crc32c_unknown
                     failover.progressed()
-                    yield info
+                    yield info, request.length_bytes
                 for data in items:
                     if info is None or len(data) > request.length_bytes:
                         raise checksum_mismatch(f"{address}: sent more bytes than were requested")
                     request.offset_bytes += len(data)
                     request.length_bytes -= len(data)
                     if verifies:
-                        crc = crc32c(data, crc)
+                        crc = extend_crc32c(data, crc)
                         if request.length_bytes == 0 and crc != info.crc32c:
                             raise checksum_mismatch(f"{address}: the content does not match its CRC32C")
                     failover.progressed()

@@ -8,12 +8,15 @@ import re
 import secrets
 import select
 import stat
-from typing import Any, BinaryIO, Iterator
+import threading
+from typing import Any, BinaryIO, Iterable, Iterator
+
+from ._queue import Queue
 
 _LINKS_MAX = 40
 
 
-def write_all(out: Any, data: bytes) -> None:
+def write_all(out: Any, data: bytes | memoryview) -> None:
     """Writes all of `data` to a binary file object. An unbuffered one may take less than it is
     offered, and one in non-blocking mode nothing for a while."""
     view = memoryview(data)
@@ -27,6 +30,31 @@ def write_all(out: Any, data: bytes) -> None:
         view = view[taken:]
         if view:
             select.select([], [out], [])
+
+
+def write_behind(out: BinaryIO, pieces: Iterable[bytes | memoryview]) -> None:
+    """Writes each piece in another thread, while the next is produced. `out` must not block indefinitely."""
+    queue: Queue[bytes | memoryview] = Queue()
+    failures = []
+
+    def write() -> None:
+        try:
+            for piece in queue:
+                write_all(out, piece)
+        except Exception as failure:
+            failures.append(failure)
+            queue.close()
+    thread = threading.Thread(target=write)
+    thread.start()
+    try:
+        for piece in pieces:
+            if not queue.put(piece):
+                break
+    finally:
+        queue.close()
+        thread.join()
+    if failures:
+        raise failures[0]
 
 
 def _descriptor(path: str) -> tuple[int, int] | None:

@@ -11,6 +11,7 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from unittest import mock
 
 import ballast_store as ballast
 import grpc
@@ -167,6 +168,28 @@ class GrpcFaultsTest(unittest.TestCase):
                 self.assertTrue(self.client.get("k") == whole)
         with self.steps(sends(9, then=not_found), raises=ballast.NotFound):
             self.client.get("k")
+
+    def test_protobuf_does_not_copy_large_data(self):
+        whole = DATA[:MIB] * 33  # above the size from which a thread allocates the result
+        newer = wire.GetResponse.FromString(wire.GetResponse(data=whole[:MIB]).SerializeToString() + b"\x78\x01")
+        responses = (content(whole[:MIB], whole), newer, *[wire.GetResponse(data=whole[:MIB])] * 31)
+        spy = mock.Mock(wraps=wire.GetResponse, DATA_FIELD_NUMBER=wire.GetResponse.DATA_FIELD_NUMBER)
+        with self.steps(responds(*responses)), mock.patch.object(wire, "GetResponse", spy):
+            self.assertTrue(self.client.get("k") == whole)
+        self.assertEqual(spy.FromString.call_count, 2)
+        with self.steps(responds(*responses[:2]), raises=ballast.ChecksumMismatch):
+            self.client.get("k")
+        with self.steps(responds(*responses)), self.client.stream("k") as pieces:
+            self.assertEqual([type(next(pieces)) for _ in range(3)], [bytes] * 3)
+
+    def test_a_large_get_to_a_file_reports_the_failure_of_either_side(self):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        pieces = [content(DATA[start:start + MIB], DATA) for start in range(0, len(DATA), MIB)]
+        with self.steps(responds(*pieces), raises=OSError):
+            self.client.get_file("k", "/dev/full")
+        with self.steps(responds(*reversed(pieces)), raises=ballast.ChecksumMismatch):
+            self.client.get_file("k", directory / "file")
+        self.assertEqual(list(directory.iterdir()), [])
 
     def test_damaged_content_leaves_no_file(self):
         directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
