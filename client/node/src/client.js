@@ -8,9 +8,11 @@ const path = require("node:path");
 const { Readable } = require("node:stream");
 const { adminOver } = require("./admin");
 const { grpcTransport } = require("./admin_grpc");
+const { release } = require("./buffers");
 const { Cluster } = require("./cluster");
 const { download, objectInfoOf } = require("./download");
 const { ObjectChangedError, checkWholeNumbers, invalidArgument } = require("./errors");
+const { writePieces } = require("./file_writer");
 const { HashRing } = require("./hash_ring");
 const { fileSource, sourceOf } = require("./sources");
 const { upload } = require("./upload");
@@ -86,7 +88,10 @@ class Client {
       const { object, length, pieces } = await this.#open(key, options, constants.MAX_LENGTH);
       const data = Buffer.allocUnsafe(length);
       let filled = 0;
-      for await (const piece of pieces) filled += piece.copy(data, filled);
+      for await (const piece of pieces) {
+        filled += piece.copy(data, filled);
+        release(piece);
+      }
       return { ...object, data };
     });
   }
@@ -101,8 +106,7 @@ class Client {
         if (replaced && !replaced.isFile()) throw invalidArgument(`'${file}' is not a regular file`);
         if (replaced) await handle.chmod(replaced.mode & 0o777);
         const { object, pieces } = await this.#open(key, options);
-        for await (const piece of pieces) await writeAll(handle, piece);
-        if (options.sync ?? true) await handle.sync();
+        await writePieces(handle, pieces, options.sync ?? true);
         await fs.rename(temporary, file);
         return object;
       } finally {
@@ -190,14 +194,6 @@ class Client {
     }
     return { object, length, pieces: pieces(), cancel };
   }
-}
-
-/**
- * @param {fs.FileHandle} file
- * @param {Buffer} bytes
- */
-async function writeAll(file, bytes) {
-  for (let at = 0; at < bytes.length; ) at += (await file.write(bytes, at)).bytesWritten;
 }
 
 /**

@@ -119,14 +119,17 @@ class Connection {
   /**
    * A call of any kind. Yields the responses; throws a Failure, the signal's reason or what `requests` throws.
    * @param {string} method
-   * @param {Requests} requests
+   * @param {Requests} requests When it is asked for another, all but the latest have been written.
    * @param {CallSettings} settings
    * @returns {AsyncGenerator<Buffer, void>}
    */
   async *call(method, requests, { signal, headers = {}, stallMs }) {
     signal?.throwIfAborted();
     const metadata = grpc.Metadata.fromHttp2Headers(headers);
-    const stream = this.#client.makeBidiStreamRequest(method, asBuffer, asBuffer, metadata);
+    // A single request then shares a packet with the end of the requests.
+    const only = Array.isArray(requests) && requests.length === 1 ? requests[0] : undefined;
+    const duplex = only ? undefined : this.#client.makeBidiStreamRequest(method, asBuffer, asBuffer, metadata);
+    const stream = duplex ?? this.#client.makeServerStreamRequest(method, asBuffer, asBuffer, only, metadata);
     // No option sets this, and Node's default would keep 16 MiB of each unread download.
     Reflect.get(stream, "_readableState").highWaterMark = QUEUED_RESPONSES_MAX;
     /** @type {{error: unknown} | undefined} */
@@ -154,7 +157,7 @@ class Connection {
       if (!ended) timer?.refresh();
     };
     // One message is prepared while another is written. A pipeline would read further than a source can replay.
-    const send = async () => {
+    const send = async (/** @type {import("node:stream").Writable} */ out) => {
       let written = Promise.resolve();
       let count = 0;
       ++waitsForCaller;
@@ -165,17 +168,17 @@ class Connection {
         if (count++ > 0) this.#silentTicks = 0;
         written = new Promise((resolve) => {
           wakeSender = resolve;
-          stream.write(request, () => resolve());
+          out.write(request, () => resolve());
         });
         ++waitsForCaller;
       }
       callerReturned();
-      if (!ended) stream.end();
+      if (!ended) out.end();
     };
     stream.on("status", end).on("error", end);
     signal?.addEventListener("abort", abort);
     ++this.#running;
-    send().catch(interrupt);
+    if (duplex) send(duplex).catch(interrupt);
     try {
       for await (const response of stream) {
         if (interruption) break;

@@ -69,8 +69,9 @@ async function* download(cluster, key, options) {
             reason: "CHECKSUM_MISMATCH",
           });
         }
+        const progresses = data.length > 0; // the caller may release the data
         yield { object, length, data };
-        if (data.length > 0) retry.progressed();
+        if (progresses) retry.progressed();
       }
       if (object && received === length) return;
       throw new Failure(address, `the content of '${key}' ended early`, { code: "INTERNAL" });

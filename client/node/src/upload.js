@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 "use strict";
 
+const { release } = require("./buffers");
 const { crc32c } = require("./checksums");
 const { onlyResponse } = require("./cluster");
 const { checkWholeNumbers, invalidArgument } = require("./errors");
@@ -59,13 +60,18 @@ async function upload(cluster, key, source, options) {
     let complete = false;
     async function* requests() {
       let count = 0;
+      /** @type {Uint8Array | undefined} */
+      let previous;
       for await (const message of messagesOf(header, source)) {
         if (++count > furthest) {
           furthest = count;
           retry.progressed();
         }
         complete = message.last;
-        yield method.request.encode(message).finish();
+        const request = method.request.encode(message).finish();
+        yield request;
+        if (previous) release(previous);
+        previous = request;
       }
     }
     try {

@@ -18,6 +18,7 @@ const internal = createRequire(createRequire(import.meta.url).resolve("ballast-s
 const grpc = internal("@grpc/grpc-js");
 const { adminMethods, objectMethod } = internal("./protos");
 const { crc32c, portableCrc32c } = internal("./checksums");
+const { writePieces } = internal("./file_writer");
 
 const MIB = 1 << 20;
 const LOST = { code: grpc.status.UNAVAILABLE, details: "lost" };
@@ -148,6 +149,33 @@ test("a replaced object fails a stream, and restarts a get", async (t) => {
 test("damaged content is detected", async (t) => {
   const { client } = await scripted(t, "Get", [{ object, data: Buffer.from("abcdeX") }]);
   await assert.rejects(client.get("k"), ballast.ChecksumError);
+});
+
+/** Takes half of what it is offered. The call of `failing` with the number `nth` fails. */
+function fileFailing(failing, nth) {
+  const calls = [];
+  const called = async (name) => {
+    calls.push(name);
+    if (name === failing && calls.filter((call) => call === name).length === nth) throw new Error(`${name} failed`);
+  };
+  const write = (piece, at) => called("write").then(() => ({ bytesWritten: Math.min(piece.length - at, MIB / 2) }));
+  return { calls, write, datasync: () => called("datasync"), sync: () => called("sync") };
+}
+const mebibytes = (count) => Array.from({ length: count }, () => Buffer.allocUnsafe(MIB));
+
+test("a file is synced while it is written, and its pieces are freed", async () => {
+  const [file, unsynced, pieces] = [fileFailing(), fileFailing(), mebibytes(20)];
+  await writePieces(file, pieces, true);
+  assert.ok(file.calls.slice(0, 30).includes("datasync"));
+  assert.equal(file.calls.at(-1), "sync");
+  assert.ok(pieces.every((piece) => piece.length === 0));
+  await writePieces(unsynced, mebibytes(20), false);
+  assert.deepEqual(unsynced.calls, Array(40).fill("write"));
+});
+
+test("no failure of a write or sync in the background is lost", async () => {
+  for (const [name, nth] of Object.entries({ write: 40, datasync: 1, sync: 1 }))
+    await assert.rejects(writePieces(fileFailing(name, nth), mebibytes(20), true), { message: `${name} failed` });
 });
 
 test("content without a checksum is accepted", async (t) => {
