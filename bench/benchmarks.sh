@@ -246,3 +246,9 @@ bench_shards() {
   unpack redis redis-server redis-tools liblzf1 libhiredis0.14 liblua5.1-0 lua-bitop lua-cjson
   run_script metadata/shards.py --redis build/deps/redis "$@"
 }
+
+bench_sweep() {
+  install_minio
+  build_unless_given ballast ballastd gateway
+  run_script sweep/sweep.py "$@"
+}
