@@ -781,9 +781,21 @@ absl::Status LsAtEndpoint(Command& command, EndpointClient& client) {
 }
 
 absl::Status RmAtEndpoint(Command& command, EndpointClient& client) {
-  for (const std::string& key : command.options.keys) {
-    if (command.cancel.cancelled()) return absl::CancelledError("interrupted");
-    const absl::StatusOr<std::optional<uint64_t>> marker = client.Remove(key);
+  constexpr size_t kRemovalsInFlight = 8;
+  const std::vector<std::string>& keys = command.options.keys;
+  std::deque<std::future<absl::StatusOr<std::optional<uint64_t>>>> in_flight;
+  for (auto oldest = keys.begin(), next = oldest; oldest != keys.end(); ++oldest) {
+    // A key that is named twice waits for its first removal.
+    for (; next != keys.end() && in_flight.size() < kRemovalsInFlight &&
+           std::find(oldest, next, *next) == next && !command.cancel.cancelled();
+         ++next) {
+      in_flight.push_back(std::async(std::launch::async | std::launch::deferred,
+                                     [&client, next] { return client.Remove(*next); }));
+    }
+    if (in_flight.empty()) return absl::CancelledError("interrupted");
+    const std::string& key = *oldest;
+    const absl::StatusOr<std::optional<uint64_t>> marker = in_flight.front().get();
+    in_flight.pop_front();
     if (command.options.json) {
       RETURN_IF_ERROR(Print(ExposedJson(RemovedJson(key, 0, marker.status())) + "\n"));
     } else if (!marker.ok()) {

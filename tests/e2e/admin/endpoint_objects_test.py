@@ -124,7 +124,10 @@ class EndpointObjectsTest(unittest.TestCase):
             self.assertEqual(self.remote("get", f"files/{key}", "-"), key.encode())
         self.assertEqual(self.remote("ls", "-0", "s3://files").decode().split("\0")[:-1],
                          sorted(f"files/{key}" for key in [*ODD_KEYS, "copy"]))
-        self.remote("rm", *(f"s3://files/{key}" for key in ODD_KEYS))
+        removed = [f"files/{key}" for key in [ODD_KEYS[0], *ODD_KEYS, "none", "nor this"]]
+        lines = self.spawn("rm", "--json", *(f"s3://{key}" for key in removed)).communicate(b"", CALL_SECONDS)[0]
+        self.assertEqual([(line["key"], line["removed"]) for line in map(json.loads, lines.splitlines())],
+                         [(key, index not in (1, 8, 9)) for index, key in enumerate(removed)])
         self.assertEqual(self.remote("ls"), b"files/copy\n")
 
         for data in b"", LARGE[:PART], LARGE:
