@@ -15,6 +15,8 @@ RECORD_BYTES_MIN = 2048
 BLOCK_BYTES = 65536
 LARGE_RECORD_ALIGNMENT = 2048
 RECORD_HEADER = struct.Struct("<QQIIII")
+INDEX_ENTRY = struct.Struct("<QIII")
+INDEX_TRAILER = struct.Struct("<8sII")
 
 
 class Replica(NamedTuple):
@@ -29,27 +31,41 @@ class Replica(NamedTuple):
 CHUNK_FILES = {"BALLAST_CHUNKSERVER_PACK_BYTES": "64KiB", "BALLASTD_PACK_BYTES": "64KiB"}
 
 
+def head_bytes(length: int) -> int:
+    return RECORD_HEADER.size + (4 * -(-length // BLOCK_BYTES) if length > BLOCK_BYTES else 0)
+
+
+def records(descriptor: int, name: str, large: bool) -> Iterator[tuple[int, int, int]]:
+    """The handle, offset and length of each: from the index, or else up to the first damaged header."""
+    trailer_at = os.fstat(descriptor).st_size - INDEX_TRAILER.size
+    if (trailer := os.pread(descriptor, INDEX_TRAILER.size, max(trailer_at, 0))).startswith(b"BLSTINDX"):
+        size = INDEX_TRAILER.unpack(trailer)[1] * INDEX_ENTRY.size
+        yield from (entry[:3] for entry in INDEX_ENTRY.iter_unpack(os.pread(descriptor, size, trailer_at - size)))
+        return
+    offset = RECORDS_OFFSET
+    while len(header := os.pread(descriptor, RECORD_HEADER.size, offset)) == RECORD_HEADER.size:
+        container, handle, _, length, _, _ = RECORD_HEADER.unpack(header)
+        if f"{container:016x}" != name:
+            if not large or offset % LARGE_RECORD_ALIGNMENT == 0:
+                return
+            offset += -offset % LARGE_RECORD_ALIGNMENT
+            continue
+        if offset + head_bytes(length) + length > os.fstat(descriptor).st_size:
+            return  # it is being written
+        if handle:
+            yield handle, offset, length
+        offset += max(RECORD_BYTES_MIN, (head_bytes(length) + length + 7) // 8 * 8) if handle else len(header)
+
+
 def packed_replicas(path: Path) -> Iterator[tuple[str, Replica]]:
-    """The complete records that are not deleted, up to the first damaged header. Checksums are not verified."""
+    """The complete records that are not deleted. Checksums are not verified."""
     with open(path, "rb", buffering=0) as file:
         inode = os.fstat(file.fileno()).st_ino
         prefix = file.read(RECORDS_OFFSET)
-        offset = RECORDS_OFFSET
-        while len(header := os.pread(file.fileno(), RECORD_HEADER.size, offset)) == RECORD_HEADER.size:
-            container, handle, _, length, _, _ = RECORD_HEADER.unpack(header)
-            if f"{container:016x}" != path.name:
-                if prefix[8] == 1 or offset % LARGE_RECORD_ALIGNMENT == 0:
-                    return
-                offset += -offset % LARGE_RECORD_ALIGNMENT
-                continue
-            large = length > BLOCK_BYTES
-            head = RECORD_HEADER.size + (4 * -(-length // BLOCK_BYTES) if large else 0)
-            if offset + head + length > os.fstat(file.fileno()).st_size:
-                return  # it is being written
-            mark = MARKS_OFFSET + offset // (BLOCK_BYTES if large else RECORD_BYTES_MIN) * 4
-            if handle and not any(prefix[mark:mark + 4]):
-                yield f"{handle:016x}", Replica(path, inode, offset + head, length, packed=True)
-            offset += max(RECORD_BYTES_MIN, (head + length + 7) // 8 * 8) if handle else len(header)
+        for handle, offset, length in records(file.fileno(), path.name, large=prefix[8:9] != b"\1"):
+            mark = MARKS_OFFSET + offset // (BLOCK_BYTES if length > BLOCK_BYTES else RECORD_BYTES_MIN) * 4
+            if not any(prefix[mark:mark + 4]):
+                yield f"{handle:016x}", Replica(path, inode, offset + head_bytes(length), length, packed=True)
 
 
 def replicas(directory: Path) -> dict[str, Replica]:

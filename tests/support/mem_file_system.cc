@@ -104,6 +104,20 @@ class MemFileSystem::MemFile final : public File {
     return absl::OkStatus();
   }
 
+  // Like a file system with blocks longer than the range, it writes zeros and frees nothing.
+  void ReleaseZeros(uint64_t offset, uint64_t bytes) override {
+    CHECK(writable_) << path_;
+    {
+      absl::MutexLock lock(&fs_->mu_);
+      const absl::string_view range = absl::ClippedSubstr(node_->content, offset, bytes);
+      if (range.find_first_not_of('\0') == absl::string_view::npos) return;
+      bytes = range.size();
+    }
+    if (!fs_->Begin(absl::StrCat("punch ", path_, " ", offset, "+", bytes)).ok()) return;
+    absl::MutexLock lock(&fs_->mu_);
+    if (Alive().ok()) Record(PendingWrite{.offset = offset, .data = std::string(bytes, '\0')});
+  }
+
   absl::StatusOr<uint64_t> Size() override {
     absl::MutexLock lock(&fs_->mu_);
     RETURN_IF_ERROR(Alive());

@@ -12,7 +12,8 @@
 #include "common/env/files/file_system.h"
 #include "common/mirror/layout.h"
 #include "programs/ballastd/hold/hold_files.h"
-#include "services/chunkserver/core/container_format.h"
+#include "services/chunkserver/store/container_file.h"
+#include "services/chunkserver/store/server_identity.h"
 #include "services/chunkserver/store/stored_index.h"
 
 namespace ballast::hold {
@@ -41,18 +42,6 @@ absl::Status PutBack(FileSystem& fs, const std::string& directory, const std::st
   }
   RETURN_IF_ERROR(CreateDirectories(ParentPath(place)));
   return fs.Rename(saved, place);
-}
-
-// Chunks that were deleted before the hold return too, and the masters delete them again.
-absl::Status ClearDeletionMarks(FileSystem& fs, const std::string& container) {
-  constexpr uint64_t kBegin = chunkserver::kContainerHeaderBytes;
-  const std::string zeros(chunkserver::kContainerPrefixBytes - kBegin, '\0');
-  ASSIGN_OR_RETURN(const auto file, fs.Open(container, OpenMode::kReadWrite));
-  std::string marks = zeros;
-  if (!file->ReadAt(kBegin, marks.size(), marks.data()).ok() || marks != zeros) {
-    RETURN_IF_ERROR(file->WriteAt(kBegin, zeros));
-  }
-  return file->Sync();  // a killed rollback may have written the zeros
 }
 
 absl::Status PutBackSaved(FileSystem& fs, const std::string& directory, const std::string& hold,
@@ -87,13 +76,17 @@ absl::Status RollBack(const std::string& directory, const std::string& name) {
   RETURN_IF_ERROR(SetAside(fs, directory, "chunkserver/index"));
   std::set<std::string> changed = {directory, JoinPath(directory, "chunkserver")};
   ASSIGN_OR_RETURN(const std::vector<std::string> paths, ListDataFiles(directory));
+  const std::string server = JoinPath(directory, "chunkserver");
+  const std::string cluster_id = chunkserver::ServerIdentity::Peek(fs, server).cluster_id;
   for (const std::string& path : paths) {
     changed.insert(ParentPath(JoinPath(directory, path)));
     if (manifest.saved.contains(path)) continue;
     if (!manifest.kept.contains(path)) {
       RETURN_IF_ERROR(SetAside(fs, directory, path));
-    } else if (absl::StartsWith(path, kContainersPath)) {
-      RETURN_IF_ERROR(ClearDeletionMarks(fs, JoinPath(directory, path)));
+    } else if (const auto id = chunkserver::ParseContainerName(path.substr(path.rfind('/') + 1));
+               id.has_value() && absl::StartsWith(path, kContainersPath)) {
+      // Chunks that were deleted before the hold may return too, and the masters delete them again.
+      RETURN_IF_ERROR(chunkserver::ClearDeletionMarks(fs, server, {cluster_id, *id}));
     }
   }
   for (const std::string& path : changed) {

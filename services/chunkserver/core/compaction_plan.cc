@@ -2,6 +2,8 @@
 #include "services/chunkserver/core/compaction_plan.h"
 
 #include <algorithm>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "services/chunkserver/core/container_format.h"
@@ -15,11 +17,14 @@ constexpr uint64_t kSealedBytesMin = MiB(2);  // of which the prefix is 1 %
 // The copies may fill one container and begin another.
 constexpr uint64_t kCopyOverheadBytes = 2 * kContainerPrefixBytes;
 constexpr absl::Duration kIdleWindow = absl::Seconds(3);
-constexpr uint64_t kIdleChangesMax = 3;  // in a window
+constexpr uint64_t kIdleChangesMax = 3;       // in a window
+constexpr size_t kPunchedContainersMax = 16;  // in a step
+// Bounds the number of files, and the size of a file copy that does not keep holes.
+constexpr uint64_t kLengthPerLiveByteMax = 16;
 
 uint64_t GarbageBytes(const ContainerUsage& container) {
   const uint64_t needed = container.live_bytes + kContainerPrefixBytes + kIndexTrailerBytes;
-  return container.file_bytes - std::min(container.file_bytes, needed);
+  return container.disk_bytes() - std::min(container.disk_bytes(), needed);
 }
 
 bool FitsIntoRoom(const ContainerUsage& container, const CompactionLimits& limits) {
@@ -29,7 +34,7 @@ bool FitsIntoRoom(const ContainerUsage& container, const CompactionLimits& limit
 // Whether at least one in `parts` of it is garbage.
 bool HasGarbage(const ContainerUsage& container, const CompactionLimits& limits, uint64_t parts) {
   const uint64_t garbage = GarbageBytes(container);
-  return parts * garbage >= container.file_bytes &&
+  return parts * garbage >= container.disk_bytes() &&
          (!container.active || std::max<uint64_t>(parts, 32) * garbage >= limits.container_bytes);
 }
 
@@ -45,25 +50,47 @@ bool IsEmptied(const ContainerUsage& container) {
          (!container.active || GarbageBytes(container) > 0);
 }
 
+// Sealing it early would cost a file, and copying it would move records that are about to be trimmed.
+bool IsLeftToFill(const ContainerUsage& container, const CompactionLimits& limits) {
+  return container.active && !limits.idle && limits.has_headroom;
+}
+
+// Whether holes will free its garbage, now or once it is full.
+bool AwaitsHoles(const ContainerUsage& container, const CompactionLimits& limits) {
+  if (!limits.punches || container.holes == Holes::kCurrent) return false;
+  if (IsLeftToFill(container, limits)) return true;
+  const bool sealable = container.active && 2 * container.live_bytes >= limits.container_bytes;
+  return container.live_bytes > 0 && (container.indexed || sealable) &&
+         HasGarbage(container, limits,
+                    limits.idle && container.holes == Holes::kOutdated ? 256 : 32);
+}
+
+bool IsMostlyHoles(const ContainerUsage& container) {
+  return container.hole_bytes > kLengthPerLiveByteMax * container.live_bytes;
+}
+
 std::vector<ContainerUsage> WorthCompacting(absl::Span<const ContainerUsage> containers,
                                             const CompactionLimits& limits) {
   uint64_t total_bytes = 0;
   uint64_t total_garbage_bytes = 0;
   for (const ContainerUsage& container : containers) {
     if (container.postponed) continue;
-    total_bytes += container.file_bytes;
-    total_garbage_bytes += GarbageBytes(container);
+    total_bytes += container.disk_bytes();
+    if (!AwaitsHoles(container, limits)) total_garbage_bytes += GarbageBytes(container);
   }
   const bool uses_credit = limits.idle && 512 * total_garbage_bytes > total_bytes;
   const auto parts = [&](const ContainerUsage& container) -> uint64_t {
-    if (uses_credit && container.live_bytes <= limits.credit_bytes) return 256;
+    if (uses_credit && container.live_bytes <= limits.credit_bytes) {
+      return container.hole_bytes > 0 ? 32 : 256;  // the pages around holes are about 1/50
+    }
     if (6 * total_garbage_bytes > total_bytes) return 32;
-    return container.active && !limits.idle && limits.has_headroom ? 2 : GarbageParts(limits);
+    return IsLeftToFill(container, limits) ? 2 : GarbageParts(limits);
   };
   std::vector<ContainerUsage> worth;
   for (const ContainerUsage& container : containers) {
-    if (IsEmptied(container) || (!container.postponed && FitsIntoRoom(container, limits) &&
-                                 HasGarbage(container, limits, parts(container)))) {
+    if (IsEmptied(container) ||
+        (!container.postponed && FitsIntoRoom(container, limits) &&
+         (HasGarbage(container, limits, parts(container)) || IsMostlyHoles(container)))) {
       worth.push_back(container);
     }
   }
@@ -101,6 +128,21 @@ void CompactionCredit::Observe(SteadyTime now, uint64_t changes, uint64_t delete
 
 void CompactionCredit::Spend(uint64_t copied_bytes) { bytes_ -= std::min(bytes_, copied_bytes); }
 
+std::vector<uint32_t> PlanHoles(absl::Span<const ContainerUsage> containers,
+                                const CompactionLimits& limits) {
+  std::vector<std::pair<uint64_t, uint32_t>> due;  // garbage and number
+  for (const ContainerUsage& container : containers) {
+    if (!container.postponed && AwaitsHoles(container, limits) &&
+        !IsLeftToFill(container, limits)) {
+      due.emplace_back(GarbageBytes(container), container.number);
+    }
+  }
+  std::vector<uint32_t> numbers(std::min(due.size(), kPunchedContainersMax));
+  std::ranges::partial_sort(due, due.begin() + std::ssize(numbers), std::greater());
+  for (size_t i = 0; i < numbers.size(); ++i) numbers[i] = due[i].second;
+  return numbers;
+}
+
 std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> containers,
                                              const CompactionLimits& limits) {
   std::optional<ContainerUsage> unindexed;
@@ -111,8 +153,9 @@ std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> co
   }
   std::optional<ContainerUsage> worst;
   for (const ContainerUsage& container : WorthCompacting(containers, limits)) {
-    if (!worst.has_value() ||
-        GarbageBytes(container) * worst->file_bytes > GarbageBytes(*worst) * container.file_bytes) {
+    if (AwaitsHoles(container, limits)) continue;
+    if (!worst.has_value() || GarbageBytes(container) * worst->disk_bytes() >
+                                  GarbageBytes(*worst) * container.disk_bytes()) {
       worst = container;
     }
   }

@@ -4,13 +4,24 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "absl/types/span.h"
 #include "common/base/steady_time.h"
 
-// Which container to compact next, and how much space to keep for that. Pure.
+// Where to punch holes, which container to compact next, and how much space to keep for that. Pure.
 
 namespace ballast::chunkserver {
+
+// Shorter holes would fragment the free space, and leave most of their garbage in partly used pages.
+inline constexpr uint64_t kPunchedBytesMin = KiB(32);
+
+// Whether a container has all the holes that its deleted records allow.
+enum class Holes : uint8_t {
+  kCurrent,
+  kUnknown,   // it was found on the disk
+  kOutdated,  // a record of at least kPunchedBytesMin has been deleted
+};
 
 struct ContainerUsage {
   uint32_t number = 0;
@@ -20,6 +31,10 @@ struct ContainerUsage {
   bool indexed = false;     // sealed, with an intact header and index
   bool postponed = false;   // an attempt to empty it has recently left chunks behind
   bool large = false;       // it holds large records
+  Holes holes = Holes::kCurrent;
+  uint64_t hole_bytes = 0;  // hole_bytes <= file_bytes
+
+  uint64_t disk_bytes() const { return file_bytes - hole_bytes; }
 };
 
 // What a chunk takes in a sealed container: its record with padding, and its index entry.
@@ -40,6 +55,7 @@ struct CompactionLimits {
   uint64_t credit_bytes = 0;  // likewise
   bool ample_space = false;   // the disk is unlikely to fill before the reserve can grow
   bool has_headroom = false;  // writes can go on for a while, even if space is short
+  bool punches = false;       // holes are believed to free space on this file system
 };
 
 // Bounds the write amplification of an idle disk: each deleted byte pays for copying kCopiedPerDeleted.
@@ -64,8 +80,14 @@ class CompactionCredit {
   bool idle_ = false;
 };
 
-// Garbage is freed by copying. Punching holes would free only whole pages, and a reader that has
-// opened a trimmed replica would get zeros.
+// The containers to punch holes in, which costs no copying: a few, with the most garbage first. They have
+// 1/32 of garbage, or 1/256 after a delete on an idle disk. Only sealed containers get holes, because a
+// scan takes a missing record header for damage. An active one is to be sealed first. It is chosen only
+// if it has half a container of live records, and the disk is idle or lacks headroom.
+std::vector<uint32_t> PlanHoles(absl::Span<const ContainerUsage> containers,
+                                const CompactionLimits& limits);
+
+// The container whose garbage to free by copying. None that awaits holes is chosen.
 //
 // In order of preference:
 //  1. a container without chunks;
@@ -73,7 +95,9 @@ class CompactionCredit {
 //       1/2;
 //       1/8 on a disk that is idle or crowded;
 //       1/32 on one that is both, is short of space without headroom, or has more than 1/6 of garbage in all;
-//       1/256 on an idle one with more than 1/512 of garbage in all, if the credit covers its chunks;
+//       1/256 on an idle one with more than 1/512 of garbage in all, if the credit covers its chunks
+//       and it has no holes;
+//     or one whose holes are 16 times as long as its live records;
 //  3. one that is neither active nor indexed, because it has to be scanned after every start; but not a
 //     large one, which costs more to copy than to scan.
 // A container is chosen only if its chunks fit into the room. An active one must also have garbage

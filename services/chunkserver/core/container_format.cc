@@ -402,9 +402,13 @@ struct FieldsOfEntry {
     return {.kind = kRemovedChunkEntry, .id = chunk.handle.value()};
   }
   EntryFields operator()(const IndexedContainer& container) const {
-    return {kContainerEntry, container.number, container.id, container.file_bytes,
+    return {kContainerEntry,
+            container.number,
+            container.id,
+            container.file_bytes,
             (container.active ? kActiveFlag : 0U) | (container.sealed ? kSealedFlag : 0U) |
-                (container.large ? kLargeFlag : 0U)};
+                (container.large ? kLargeFlag : 0U),
+            container.hole_bytes};
   }
   EntryFields operator()(const RemovedContainer& container) const {
     return {.kind = kRemovedContainerEntry, .number = container.number};
@@ -427,7 +431,8 @@ std::optional<IndexEntry> DecodeEntry(absl::string_view in) {
                             length,
                             (crc_or_flags & kActiveFlag) != 0,
                             (crc_or_flags & kSealedFlag) != 0,
-                            (crc_or_flags & kLargeFlag) != 0};
+                            (crc_or_flags & kLargeFlag) != 0,
+                            std::min(offset, length)};
   }
   const bool in_range = number == 0 ? id != 0 && length <= kChunkBytesMax && offset == 0
                                     : IsInRange({ChunkHandle(id), offset, length, {}});

@@ -170,6 +170,7 @@ struct IndexedContainer {
   bool active = false;      // more may have been appended
   bool sealed = false;
   bool large = false;
+  uint32_t hole_bytes = 0;  // of file_bytes, which take no space on the disk
   friend bool operator==(const IndexedContainer&, const IndexedContainer&) = default;
 };
 struct RemovedContainer {

@@ -290,9 +290,11 @@ absl::StatusOr<size_t> ChunkStore::ReadBlocks(const OpenChunk& chunk, uint64_t f
   const uint64_t begin = first * kBlockBytes;
   const uint64_t bytes = std::min(count * kBlockBytes, header.length_bytes - begin);
   absl::Status status = ReadAndVerify(chunk, first, bytes, out);
-  if (!status.ok() && deletes_.load() != chunk.deletes &&
-      ReadFromSuccessor(chunk, first, bytes, out).ok()) {
-    status = absl::OkStatus();
+  if (!status.ok() && (chunk.packed || deletes_.load() != chunk.deletes)) {
+    const absl::Status again = ReadFromSuccessor(chunk, first, bytes, out);
+    // A deleted record may have become a hole.
+    if (chunk.packed && ReasonOf(again) == v1::REASON_CHUNK_NOT_FOUND) return again;
+    if (again.ok()) status = absl::OkStatus();
   }
   if (!status.ok()) {
     MarkCorrupt(header.handle, status);

@@ -80,7 +80,7 @@ struct ChunkStoreOptions {
   bool keeps_index = false;  // on the disk (store/stored_index.h)
 };
 
-// An open chunk file and its header. Stays readable after the chunk's deletion.
+// An open chunk file and its header. Stays readable after the chunk's deletion, unless it is packed.
 struct OpenChunk {
   ChunkHeader header;
   std::shared_ptr<File> file;
@@ -209,6 +209,7 @@ class ChunkStore {
   // short) and verifies them. Returns the number of bytes. Requires first + count <= number of
   // blocks.
   //   DATA_LOSS / CHECKSUM_MISMATCH      `out` is to be thrown away; the chunk is now corrupt
+  //   NOT_FOUND / CHUNK_NOT_FOUND        it was packed, and has been deleted since it was opened
   absl::StatusOr<size_t> ReadBlocks(const OpenChunk& chunk, uint64_t first, uint64_t count,
                                     char* out);
   // Reads a range into the page cache without verifying it, and leaves the chunk open. Errors: those of

@@ -14,6 +14,8 @@ constexpr absl::Duration kPostponeMin = absl::Seconds(1);
 constexpr absl::Duration kPostponeMax = absl::Hours(1);
 constexpr absl::Duration kSampleIntervalMin = absl::Seconds(1);
 constexpr absl::Duration kSampleIntervalMax = absl::Seconds(5);
+// After holes have freed nothing. The cause may be a full disk, which passes.
+constexpr absl::Duration kPunchPause = absl::Minutes(10);
 constexpr uint64_t kUrgentBytesMax = GiB(4);
 constexpr uint64_t kAmpleBytesMin = GiB(2);
 
@@ -37,9 +39,12 @@ absl::StatusOr<uint64_t> Compaction::Work(SteadyTime now) {
   if (!store_.serving()) return 0;
   const StoreCounters counters = store_.counters();
   credit_.Observe(now, counters.writes + counters.packed_deletes, counters.packed_deleted_bytes);
-  if (container_ == 0) RETURN_IF_ERROR(ChooseContainer(now));
+  const absl::Status chosen = container_ == 0 ? ChooseContainer(now) : absl::OkStatus();
+  const uint64_t punch_cost = Punch(now);
+  RETURN_IF_ERROR(chosen);
   if (unconfirmed_ != 0) return kFileCostBytes;
   if (container_ != 0) return CompactBatch(now);
+  if (punch_cost > 0) return punch_cost;
   return migration_.Step(now, 2 * BatchBytes(store_.options_.packing),
                          [this](const auto& chunks) { return MoveChunks(chunks); });
 }
@@ -74,12 +79,14 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
       .ample_space = available >= kAmpleBytesMin,
       .has_headroom =
           available >= std::clamp<uint64_t>(usage.chunk_bytes / 48, options.packing.container_bytes,
-                                            kUrgentBytesMax)};
+                                            kUrgentBytesMax),
+      .punches = now >= punches_from_};
   short_of_space_ = limits.short_of_space;
   urgent_ =
       available < std::clamp(usage.chunk_bytes / 32, 2 * limits.container_bytes, kUrgentBytesMax);
   store_.compacting_bytes_.store(CompactingBytes(containers, limits));
   if (limits.has_headroom) PostponeShrinking(containers, now);
+  to_punch_ = PlanHoles(containers, limits);
   const std::optional<ContainerUsage> chosen = PlanCompaction(containers, limits);
   if (!chosen.has_value()) {
     const uint64_t wanted = PlanCompactionReserve(containers, limits);
@@ -103,6 +110,21 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
   container_ = chosen->number;
   if (limits.idle) credit_.Spend(chosen->live_bytes);
   return absl::OkStatus();
+}
+
+// What cannot be punched is copied later, which meets and reports the same errors.
+uint64_t Compaction::Punch(SteadyTime now) {
+  const std::vector<uint32_t> numbers = std::exchange(to_punch_, {});
+  for (const uint32_t number : numbers) {
+    const auto punched = store_.containers_->Punch(number, [&](const ContainerRecord& record) {
+      return store_.PlaceOf(record.handle) == ChunkPlace{number, record.offset_bytes};
+    });
+    if (punched.ok() && 2 * punched->hole_bytes < punched->wanted_bytes)
+      punches_from_ = now + kPunchPause;
+  }
+  if (!numbers.empty() && short_of_space_ && store_.options_.on_news != nullptr)
+    store_.options_.on_news();
+  return numbers.size() * kFileCostBytes;
 }
 
 absl::Status Compaction::QueueRecords(uint32_t number) {

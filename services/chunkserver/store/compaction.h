@@ -20,12 +20,13 @@ namespace ballast::chunkserver {
 
 // Frees the space of deleted packed chunks, and runs the steps of migrations.h in between.
 //
-// A step copies a batch of chunks to the active container, syncs it, reads the copies back from the
+// A step punches holes where sealed containers have long runs of deleted records. For other garbage, it
+// copies a batch of chunks to the active container, syncs it, reads the copies back from the
 // device, switches the index to them and durably discards the originals. A container without live
 // chunks is unlinked. core/compaction_plan.h chooses the containers.
 //
 // Guarantees: a crash or error at any point loses no chunk. Damaged chunks stay where they are. On
-// a full disk the copies use a reserve file. Readers are not affected, and a delete of a chunk in
+// a full disk the copies use a reserve file. Readers of live chunks are not affected, and a delete of a chunk in
 // the batch waits for the step.
 // Concurrency: one thread at a time, and one object per store. The store outlives it.
 class Compaction {
@@ -50,6 +51,8 @@ class Compaction {
 
   absl::StatusOr<uint64_t> Work(SteadyTime now);
   absl::Status ChooseContainer(SteadyTime now);
+  // Returns its cost in bytes.
+  uint64_t Punch(SteadyTime now);
   void PostponeShrinking(std::vector<ContainerUsage>& containers, SteadyTime now);
   absl::Status QueueRecords(uint32_t number);
   absl::StatusOr<uint64_t> CompactBatch(SteadyTime now);
@@ -69,6 +72,8 @@ class Compaction {
   CompactionCredit credit_;
   uint32_t container_ = 0;               // being emptied; 0: none
   std::deque<ChunkIndex::Chunk> queue_;  // its records that are still to be moved
+  std::vector<uint32_t> to_punch_;
+  SteadyTime punches_from_;  // later than now if holes have freed nothing
   std::map<uint32_t, Postponed> postponed_;
   std::vector<ContainerUsage> sample_;
   SteadyTime sampled_at_;

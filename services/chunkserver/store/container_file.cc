@@ -2,13 +2,18 @@
 #include "services/chunkserver/store/container_file.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "common/base/status_macros.h"
+#include "common/env/files/held_files.h"
+#include "services/chunkserver/core/compaction_plan.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -58,6 +63,53 @@ std::optional<std::string> ReadDirectly(File& file, uint64_t offset, uint64_t by
   fcntl(descriptor, F_SETFL, 0);
   if (!got.ok() || *got < skip) return std::nullopt;
   return std::string(out + skip, std::min(bytes, *got - skip));
+}
+
+// All zero for a file without a descriptor.
+struct stat StatOf(const File& file) {
+  struct stat info = {};
+  fstat(file.descriptor(), &info);
+  return info;
+}
+
+// 0 if even the live records seem to take no space: the file system compresses, or counts no blocks.
+uint64_t CountHoleBytes(const File& file, const ContainerContents& contents) {
+  uint64_t live_bytes = kContainerHeaderBytes;
+  for (const ScannedRecord& found : contents.records) live_bytes += found.record.length_bytes;
+  const uint64_t disk_bytes = static_cast<uint64_t>(StatOf(file).st_blocks) * 512;
+  return disk_bytes < live_bytes ? 0
+                                 : contents.file_bytes - std::min(contents.file_bytes, disk_bytes);
+}
+
+struct Hole {
+  uint64_t begin_bytes = 0;
+  uint64_t end_bytes = 0;
+};
+
+// The whole pages of each run of deleted records.
+std::vector<Hole> FindHoles(const ContainerContents& contents,
+                            absl::FunctionRef<bool(const ContainerRecord&)> is_deleted) {
+  std::map<uint64_t, uint64_t> ends;  // by offset; 0 for a record that stays
+  for (const ScannedRecord& found : contents.records) ends[found.record.offset_bytes] = 0;
+  for (const ContainerRecord& record : contents.deleted) {
+    ends[record.offset_bytes] =
+        is_deleted(record) ? record.offset_bytes + RecordBytes(record.length_bytes) : 0;
+  }
+  std::vector<Hole> holes;
+  for (auto it = ends.begin(); it != ends.end();) {
+    const uint64_t begin = CeilDiv(it->first, kDiskPageBytes) * kDiskPageBytes;
+    uint64_t end = 0;
+    for (; it != ends.end() && it->second != 0; ++it) end = it->second;
+    if (it != ends.end()) end = (it++)->first;  // with the padding before that record
+    end = end / kDiskPageBytes * kDiskPageBytes;
+    if (end >= begin + kPunchedBytesMin) holes.push_back({begin, end});
+  }
+  return holes;
+}
+
+bool IsPunched(const File& file, const Hole& hole) {
+  return lseek(file.descriptor(), static_cast<off_t>(hole.begin_bytes), SEEK_DATA) >=
+         static_cast<off_t>(hole.end_bytes);
 }
 
 }  // namespace
@@ -124,6 +176,7 @@ absl::StatusOr<ContainerContents> ReadContainerAfter(FileSystem& fs, absl::strin
     if (marked) contents.deleted.push_back(found.record);
     return marked;
   });
+  contents.hole_bytes = CountHoleBytes(*file, contents);
   return contents;
 }
 
@@ -138,6 +191,54 @@ absl::StatusOr<std::string> ReadFromDevice(FileSystem& fs, const std::string& pa
   ASSIGN_OR_RETURN(const size_t got, file->ReadAt(offset, bytes, out.data()));
   out.resize(got);
   return out;
+}
+
+absl::StatusOr<PunchedHoles> PunchHoles(FileSystem& fs, absl::string_view folder,
+                                        const ContainerKey& key,
+                                        absl::FunctionRef<bool(const ContainerRecord&)> is_used) {
+  const std::string path = ContainerPath(folder, key.id);
+  ASSIGN_OR_RETURN(const ContainerContents contents,
+                   ReadContainer(fs, folder, key, SyncFirst::kNo));
+  if (!contents.indexed || contents.header != ContainerHeader::kIntact) {
+    return absl::FailedPreconditionError(path + " is not sealed, or is damaged");
+  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kReadWrite));
+  // After a failed sync, the cache can hold a mark that the disk lacks.
+  ASSIGN_OR_RETURN(const std::string prefix, ReadFromDevice(fs, path, 0, kContainerPrefixBytes));
+  PunchedHoles punched{.hole_bytes = contents.hole_bytes};
+  // In this order: a hold that was in force when a mark was written has made its links by its end.
+  if (files_are_held || StatOf(*file).st_nlink > 1) return punched;
+  std::vector<Hole> holes = FindHoles(contents, [&](const ContainerRecord& record) {
+    return IsMarkedDeleted(key, record, prefix) && !is_used(record);
+  });
+  for (const Hole& hole : holes) punched.wanted_bytes += hole.end_bytes - hole.begin_bytes;
+  std::erase_if(holes, [&](const Hole& hole) { return IsPunched(*file, hole); });
+  if (holes.empty()) return punched;
+  RETURN_IF_ERROR(file->Sync());  // a killed process may have left marks or the index unsynced
+  for (const Hole& hole : holes)
+    file->ReleaseZeros(hole.begin_bytes, hole.end_bytes - hole.begin_bytes);
+  punched.hole_bytes = CountHoleBytes(*file, contents);
+  return punched;
+}
+
+absl::Status ClearDeletionMarks(FileSystem& fs, absl::string_view folder, const ContainerKey& key) {
+  ASSIGN_OR_RETURN(const ContainerContents contents,
+                   ReadContainer(fs, folder, key, SyncFirst::kNo));
+  ASSIGN_OR_RETURN(const auto file, fs.Open(ContainerPath(folder, key.id), OpenMode::kReadWrite));
+  std::string marks(kContainerPrefixBytes - kContainerHeaderBytes, '\0');
+  for (const ContainerRecord& record : contents.deleted) {
+    std::string bytes(RecordBytes(record.length_bytes), '\0');
+    if (file->ReadAt(record.offset_bytes, bytes.size(), bytes.data()).ok() &&
+        !IsRecordIntact(key, record, bytes)) {
+      marks.replace(MarkOffset(record) - kContainerHeaderBytes, kMarkBytes,
+                    EncodeMark(key, record));
+    }
+  }
+  std::string found(marks.size(), '\0');
+  if (!file->ReadAt(kContainerHeaderBytes, found.size(), found.data()).ok() || found != marks) {
+    RETURN_IF_ERROR(file->WriteAt(kContainerHeaderBytes, marks));
+  }
+  return file->Sync();  // a killed process may have written them
 }
 
 absl::StatusOr<std::vector<ChunkHandle>> ListPackedChunks(FileSystem& fs, absl::string_view folder,

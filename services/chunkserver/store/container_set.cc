@@ -42,7 +42,7 @@ uint32_t ContainerSet::AddLocked(Container container) {
     last_number_ = last_number_ % ChunkPlace::kContainerMax + 1;
   } while (containers_.contains(last_number_));
   container.usage.number = last_number_;
-  bytes_ += container.usage.file_bytes;
+  bytes_ += container.usage.disk_bytes();
   containers_.emplace(last_number_, container);
   NoteChangeLocked(last_number_);
   return last_number_;
@@ -50,6 +50,8 @@ uint32_t ContainerSet::AddLocked(Container container) {
 
 void ContainerSet::Describe(const ContainerContents& contents, Container& container) {
   container.usage.file_bytes = contents.file_bytes;
+  container.usage.hole_bytes = contents.hole_bytes;
+  if (container.usage.holes == Holes::kCurrent) container.usage.holes = Holes::kUnknown;
   container.usage.indexed = contents.indexed && contents.header == ContainerHeader::kIntact;
   if (!contents.records.empty()) {
     container.usage.large = IsLargeRecord(contents.records.front().record.length_bytes);
@@ -77,9 +79,11 @@ void ContainerSet::Restore(const std::map<uint32_t, IndexedContainer>& container
                            .usage = {.number = number,
                                      .file_bytes = indexed.file_bytes,
                                      .indexed = indexed.sealed,
-                                     .large = indexed.large},
+                                     .large = indexed.large,
+                                     .holes = Holes::kUnknown,
+                                     .hole_bytes = indexed.hole_bytes},
                            .confirmed = false};
-    bytes_ += indexed.file_bytes;
+    bytes_ += indexed.file_bytes - indexed.hole_bytes;
   }
   last_number_ = last_number;
   changed_.clear();
@@ -95,7 +99,7 @@ void ContainerSet::Confirm(uint32_t number, const ContainerContents& contents) {
   const auto it = containers_.find(number);
   if (it == containers_.end()) return;
   Container& container = it->second;
-  bytes_ += contents.file_bytes - container.usage.file_bytes;
+  bytes_ += contents.file_bytes - contents.hole_bytes - container.usage.disk_bytes();
   Describe(contents, container);
   container.confirmed = !contents.partial;
   NoteChangeLocked(number);
@@ -128,8 +132,9 @@ std::vector<IndexEntry> ContainerSet::TakeEntries(bool all) {
   const auto add = [&](uint32_t number, const Container& container) {
     const ContainerUsage& usage = container.usage;
     const uint64_t bytes = std::min<uint64_t>(usage.file_bytes, UINT32_MAX);
-    entries.emplace_back(IndexedContainer{number, container.id, static_cast<uint32_t>(bytes),
-                                          usage.active, usage.indexed, usage.large});
+    entries.emplace_back(IndexedContainer{
+        number, container.id, static_cast<uint32_t>(bytes), usage.active, usage.indexed,
+        usage.large, static_cast<uint32_t>(std::min(usage.hole_bytes, bytes))});
   };
   const std::set<uint32_t> changed = std::exchange(changed_, {});
   if (all) {
@@ -192,6 +197,31 @@ void ContainerSet::Release(uint32_t number, uint32_t length_bytes) {
   if (it == containers_.end()) return;
   CHECK_GE(it->second.usage.live_bytes, LiveBytes(length_bytes));
   it->second.usage.live_bytes -= LiveBytes(length_bytes);
+  if (length_bytes >= kPunchedBytesMin) it->second.usage.holes = Holes::kOutdated;
+}
+
+absl::StatusOr<PunchedHoles> ContainerSet::Punch(
+    uint32_t number, absl::FunctionRef<bool(const ContainerRecord&)> is_used) {
+  Deactivate(number, Seal::kYes);
+  ASSIGN_OR_RETURN(const uint64_t id, IdOf(number));
+  const auto update = [&](absl::FunctionRef<void(ContainerUsage&)> change) {
+    absl::MutexLock lock(&mu_);
+    const auto it = containers_.find(number);
+    if (it == containers_.end()) return;
+    change(it->second.usage);
+    NoteChangeLocked(number);
+  };
+  // First, so that a concurrent delete is not forgotten.
+  update([](ContainerUsage& usage) { usage.holes = Holes::kCurrent; });
+  ASSIGN_OR_RETURN(const PunchedHoles punched,
+                   PunchHoles(fs_, options_.folder, KeyOf(id), is_used));
+  update([&](ContainerUsage& usage) {
+    const uint64_t before =
+        std::exchange(usage.hole_bytes, std::min(punched.hole_bytes, usage.file_bytes));
+    bytes_ += before - usage.hole_bytes;
+    net_written_bytes_ += static_cast<int64_t>(before - usage.hole_bytes);
+  });
+  return punched;
 }
 
 std::shared_ptr<File> ContainerSet::FindOpen(uint32_t number) {
@@ -256,7 +286,7 @@ bool ContainerSet::UnlinkIfLast(uint32_t number, absl::Span<const ContainerRecor
     return false;
   }
   Forget(number);
-  net_written_bytes_ -= static_cast<int64_t>(container->usage.file_bytes);
+  net_written_bytes_ -= static_cast<int64_t>(container->usage.disk_bytes());
   return true;
 }
 
@@ -276,7 +306,7 @@ absl::StatusOr<bool> ContainerSet::RemoveIfEmpty(uint32_t number) {
     if (exists) return removed;
   }
   Forget(number);
-  net_written_bytes_ -= static_cast<int64_t>(container.usage.file_bytes);
+  net_written_bytes_ -= static_cast<int64_t>(container.usage.disk_bytes());
   if (removed.ok()) RETURN_IF_ERROR(fs_.SyncDir(ContainersFolder(options_.folder)));
   return true;
 }
@@ -293,7 +323,7 @@ void ContainerSet::Forget(uint32_t number) {
   const auto it = containers_.find(number);
   if (it == containers_.end()) return;
   if (it->second.open.has_value()) closed.splice(closed.end(), open_, *it->second.open);
-  bytes_ -= it->second.usage.file_bytes;
+  bytes_ -= it->second.usage.disk_bytes();
   containers_.erase(it);
   NoteChangeLocked(number);
 }
@@ -656,7 +686,7 @@ void ContainerSet::CloseActive(Lane& lane, bool indexed) {
   NoteChangeLocked(number);
 }
 
-void ContainerSet::Deactivate(uint32_t number) {
+void ContainerSet::Deactivate(uint32_t number, Seal seal) {
   Lane* lane = nullptr;
   {
     absl::MutexLock lock(&mu_);
@@ -673,7 +703,11 @@ void ContainerSet::Deactivate(uint32_t number) {
     if (!is_active()) return;
     lane->appending = true;
   }
-  CloseActive(*lane, /*indexed=*/false);
+  if (seal == Seal::kYes) {
+    SealActive(*lane);
+  } else {
+    CloseActive(*lane, /*indexed=*/false);
+  }
   absl::MutexLock lock(&mu_);
   EndAppendingLocked(*lane);
 }

@@ -99,7 +99,11 @@ class ContainerSet {
   void CloseFiles();
 
   // Ends appends to the container, if it is the active one.
-  void Deactivate(uint32_t number);
+  enum class Seal : bool { kNo, kYes };
+  void Deactivate(uint32_t number, Seal seal = Seal::kNo);
+  // Seals the container if it is active, and runs PunchHoles. Its holes are current also after a failure.
+  absl::StatusOr<PunchedHoles> Punch(uint32_t number,
+                                     absl::FunctionRef<bool(const ContainerRecord&)> is_used);
   // Durably removes a container that is not active and has no live records; otherwise does nothing
   // and returns false. One with unidentified bytes is moved to the quarantine directory.
   absl::StatusOr<bool> RemoveIfEmpty(uint32_t number);
@@ -123,7 +127,7 @@ class ContainerSet {
   // The containers that can be compacted or removed.
   std::vector<ContainerUsage> Usage();
 
-  // The size of all files.
+  // The size of all files, without their holes.
   uint64_t bytes() const { return bytes_.load(); }
   // Bytes written, less bytes removed.
   int64_t net_written_bytes() const { return net_written_bytes_.load(); }

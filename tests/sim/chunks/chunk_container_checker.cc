@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "tests/sim/chunks/chunk_checkers.h"
 
 namespace ballast::testing {
@@ -59,6 +60,17 @@ void ChunkChecker::OnContainerOperation(DiskId id, const std::vector<absl::strin
       } else if (offset >= chunkserver::kContainerPrefixBytes &&
                  offset < record.offset_bytes + record.length_bytes) {
         Violate(absl::StrCat("chunk ", record.handle.ToString(), " is changed in place"));
+      }
+    }
+  }
+  if (words[0] == "punch") {
+    const std::pair<std::string, std::string> range = absl::StrSplit(words[2], '+');
+    const uint64_t begin = std::stoull(range.first);
+    for (const chunkserver::ContainerRecord& record : disk.containers->RecordsIn(path)) {
+      if (record.offset_bytes < begin + std::stoull(range.second) &&
+          begin < record.offset_bytes + chunkserver::RecordBytes(record.length_bytes)) {
+        Violate(
+            absl::StrCat("chunk ", record.handle.ToString(), " is punched without a durable mark"));
       }
     }
   }

@@ -14,4 +14,5 @@ ballast_test(chunk_packing_test LABEL unit FAST_HEAP
   SOURCES core/chunk_index_test.cc core/container_format_test.cc store/compaction_test.cc store/delete_batch_test.cc
           store/file_commits_test.cc store/label_store_test.cc store/packed_store_test.cc store/stored_index_test.cc
           store/container_lanes_test.cc
+  ALONE store/holes_test.cc
   DEPS chunkserver_control test_support)

@@ -16,6 +16,7 @@
 #include "programs/ballastd/hold/hold_files.h"
 #include "programs/ballastd/hold/rollback.h"
 #include "services/chunkserver/core/container_format.h"
+#include "services/chunkserver/store/server_identity.h"
 #include "tests/support/status_matchers.h"
 
 namespace {
@@ -231,6 +232,30 @@ TEST_F(HoldTest, ARollbackUndoesEveryKindOfChangeAlsoAfterAnInterruption) {
   for (const auto& [path, content] : before) EXPECT_TRUE(OnDisk(path) == content) << path;
   EXPECT_EQ(OnDisk("after-hold/security/sealing.key"), "oldnew");
   EXPECT_THAT(ReadActiveHolds(disk_), IsEmpty());
+}
+
+TEST_F(HoldTest, ARollbackBringsBackDeletedRecordsButNoHoles) {
+  const std::string cluster_id = MakeUuid();
+  ASSERT_OK(CreateDirectories(disk_));
+  ASSERT_OK(
+      chunkserver::FormatFolder(PosixFileSystem(), At("chunkserver"), cluster_id, MakeUuid()));
+  const chunkserver::ContainerKey key{cluster_id, 0xa};
+  const std::string data(KiB(40), 'x');
+  std::string file = chunkserver::EncodeContainerPrefix(key);
+  std::vector<chunkserver::ContainerRecord> records;
+  for (const uint64_t handle : {1, 2}) {
+    records.push_back({ChunkHandle(handle), static_cast<uint32_t>(file.size()),
+                       static_cast<uint32_t>(data.size()), ComputeCrc32c(data)});
+    chunkserver::AppendRecord(key, records.back(), data, file);
+  }
+  Write(kSealed, file + chunkserver::EncodeContainerIndex(key, records));
+  Write(kSealed, chunkserver::EncodeMark(key, records[0]), chunkserver::MarkOffset(records[0]));
+  Write(kSealed, std::string(KiB(40), '\0'), records[0].offset_bytes);
+  const std::string before = OnDisk(kSealed);
+  ASSERT_OK(Capture(fs_, {disk_}, name_));
+  Write(kSealed, chunkserver::EncodeMark(key, records[1]), chunkserver::MarkOffset(records[1]));
+  ASSERT_OK(RollBack(disk_, name_));
+  EXPECT_TRUE(OnDisk(kSealed) == before);
 }
 
 TEST_F(HoldTest, ARollbackSyncsTheMarksThatAKilledOneHasCleared) {

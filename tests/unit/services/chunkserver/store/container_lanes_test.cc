@@ -21,7 +21,7 @@ struct FourLanes : PackedStore {
     CHECK_OK(Restart());
     CHECK_OK(PutBoth(1, 6));
     CHECK_OK(DeleteRange(3, 6));
-    CHECK_OK(Compact());
+    CHECK_OK(CompactWhenIdle());
     CHECK_OK(PutBoth(7, 8));
     CHECK_OK(store->stored_index().Save());
   }
@@ -47,6 +47,11 @@ struct FourLanes : PackedStore {
   absl::Status AppendToAll() {
     RETURN_IF_ERROR(PutBoth(9, 12));
     RETURN_IF_ERROR(DeleteRange(7, 10));
+    return CompactWhenIdle();
+  }
+  // A busy disk leaves its active containers to fill.
+  absl::Status CompactWhenIdle() {
+    RETURN_IF_ERROR(Compact());
     return Compact();
   }
   uint32_t ContainerOf(uint64_t n) { return store->PlaceOf(Handle(n)).container; }
