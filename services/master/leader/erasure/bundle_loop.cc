@@ -37,6 +37,20 @@ constexpr uint64_t kShortBelowHeadrooms = 4;
 constexpr uint64_t kBundleBudgetBytesMin = MiB(8);
 constexpr uint64_t kBundleBudgetBytesMax = MiB(128);
 constexpr uint64_t kFreeForCostlierOneIn = 10;
+// A drain writes each live member two and a half times. While deletes go on, a bundle therefore waits until half
+// of its members are dead. That ends if dead members reach this part of all, or a disk has only this part available.
+constexpr uint64_t kDeadBytesOneIn = 6;
+constexpr uint64_t kAvailableForDeadOneIn = 8;
+
+BundleTable::Counts SumMemberBytes(MachineCatalog& catalog) {
+  BundleTable::Counts sum;
+  for (const ShardId shard : catalog.owned_shards()) {
+    const BundleTable::Counts& counts = catalog.chunks(shard)->bundles().counts();
+    sum.live_bytes += counts.live_bytes;
+    sum.dead_bytes += counts.dead_bytes;
+  }
+  return sum;
+}
 
 }  // namespace
 
@@ -48,6 +62,7 @@ struct BundleLoop::Conditions {
   bool exhausted = false;  // little more than the reserves is left
   bool compacting = false;
   bool may_grow = false;
+  bool awaits_deaths = false;
   bool lacks_disks = false;  // for the store's profile
 };
 
@@ -174,12 +189,15 @@ BundleLoop::Conditions BundleLoop::Survey() const {
   uint64_t available = 0;
   uint64_t capacity = 0;
   uint64_t headroom = 0;
+  bool roomy = true;
   for (const ServerView& server : leader_.fleet.Servers().servers()) {
     // Restoring redundancy may take any space.
     conditions.may_grow |= server.managed && !server.live;
     if (!server.accepts) continue;
     ++disks;
     available += leader_.fleet.AvailableBytes(server.server);
+    roomy &= leader_.fleet.AvailableBytes(server.server) >
+             server.capacity_bytes / kAvailableForDeadOneIn;
     capacity += server.capacity_bytes;
     headroom += HeadroomBytes(server.capacity_bytes);
     conditions.compacting |= leader_.space.IsCompacting(server.server);
@@ -191,6 +209,11 @@ BundleLoop::Conditions BundleLoop::Survey() const {
       conditions.hurries ? 0 : std::clamp(share / kYieldsAboveShare - 1, 0.0, 1.0);
   conditions.exhausted = conditions.hurries && conditions.budget_bytes == kBundleBudgetBytesMin;
   conditions.may_grow |= available > capacity / kFreeForCostlierOneIn;
+  if (roomy && !conditions.hurries && leader_.Now() <= deaths_.ends) {
+    const BundleTable::Counts members = SumMemberBytes(leader_.catalog());
+    conditions.awaits_deaths =
+        members.dead_bytes * kDeadBytesOneIn < members.live_bytes + members.dead_bytes;
+  }
   conditions.lacks_disks = disks < leader_.conversions.policy().ProfileOfBucket("").fragments();
   return conditions;
 }
@@ -254,6 +277,10 @@ bool BundleLoop::IsDue(const BundleDrainQueue::Drain& drain, const Conditions& c
   }
   if (drain.reason == DrainReason::kProfile) return true;
   if (conditions.lacks_disks) return false;
+  if (conditions.awaits_deaths) {
+    const std::optional<Bundle> bundle = Find(drain.bundle);
+    if (bundle.has_value() && 2U * drain.live_members > bundle->profile.data) return false;
+  }
   return drain.reason == DrainReason::kRefill ||
          age >= (conditions.hurries ? kHurriedPeriod : interval() * kDeathIntervals);
 }

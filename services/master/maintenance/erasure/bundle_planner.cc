@@ -91,6 +91,7 @@ bool BundlePlanner::Insert(const Shard& shard, uint64_t sequence, const Candidat
     drains.Add({grows ? DrainReason::kCostlierProfile : DrainReason::kProfile, 0, now,
                 ChunkHandle(shard.id(), bundle->first_parity)});
     held_[ChunkHandle(shard.id(), sequence)] = candidate;
+    if (bundle->dead_mask != 0) ExamineBundle(shard.id(), *bundle, now);
     return false;
   }
   pool.chunks[sequence] = candidate;
@@ -101,9 +102,12 @@ bool BundlePlanner::Insert(const Shard& shard, uint64_t sequence, const Candidat
 
 void BundlePlanner::ExamineBundle(ShardId shard, const Bundle& bundle, SteadyTime now) {
   if (!bundle.draining && bundle.dead_mask == 0) return;
+  // A held member keeps other work waiting, so its bundle goes first and awaits no further deaths.
+  const bool awaited = absl::c_any_of(
+      bundle.members, [&](uint64_t member) { return held_.contains(ChunkHandle(shard, member)); });
+  const uint32_t live_members = awaited ? 0 : bundle.profile.data - std::popcount(bundle.dead_mask);
   drains.Add({bundle.draining ? DrainReason::kUnsafe : DrainReason::kDeadMembers,
-              static_cast<uint8_t>(bundle.profile.data - std::popcount(bundle.dead_mask)), now,
-              ChunkHandle(shard, bundle.first_parity)});
+              static_cast<uint8_t>(live_members), now, ChunkHandle(shard, bundle.first_parity)});
 }
 
 bool BundlePlanner::OnBundleEnded(const Shard& shard, const Bundle& bundle,
@@ -204,6 +208,7 @@ std::map<BundlePlanner::Kind, std::vector<BundlePlanner::Sortable>> BundlePlanne
       pool.chunks.erase(sequence);
     } else if (drains.Contains(ChunkHandle(shard.id(), first_parity))) {
       Hold(handle);
+      if (!bundle->draining) ExamineBundle(shard.id(), *bundle, ripe);
     } else if (candidate.since > ripe) {
       pool.CountUnplanned(candidate, record->length_bytes());
     } else {

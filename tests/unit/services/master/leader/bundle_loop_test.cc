@@ -97,6 +97,14 @@ class BundleLoopTest : public HealingTest {
     Pass(180);
   }
 
+  // Deletes a member of each of the first bundles, so that the first death is old enough for a drain.
+  void DeleteSteadily(size_t bundles) {
+    for (size_t bundle = 0; bundle < bundles; ++bundle) {
+      Delete(4 * bundle);
+      Pass(20);
+    }
+  }
+
   std::string key_prefix_ = "k";
   std::vector<std::string> keys_;
   bool decodes_ = true;
@@ -158,6 +166,45 @@ TEST_F(BundleLoopTest, SurvivorsAreRegroupedAndAWhollyDeletedBundleCopiesNothing
   EXPECT_EQ(Replicates(), copies);
   for (const size_t i : {4, 5, 6, 8}) Delete(i);
   EXPECT_EQ(SettledReplicas(), 9u);
+}
+
+TEST_F(BundleLoopTest, WhileDeletesGoOnABundleWaitsUntilHalfOfItIsDead) {
+  Put(40);
+  ASSERT_EQ(SettledReplicas(), 60u);
+  const size_t copies = Replicates();
+  DeleteSteadily(3);
+  EXPECT_EQ(Replicates(), copies);
+  for (const size_t i : {1, 12, 16}) {
+    Delete(i);
+    Pass(20);
+  }
+  EXPECT_EQ(counts().dead_members, 4u);
+  Pass(30);
+  EXPECT_EQ(counts().dead_members, 0u) << "the deletes have ended";
+}
+
+TEST_F(BundleLoopTest, DeadMembersWaitOnlyUpToASixthOfAllAndWhileEveryDiskHasSpace) {
+  Put(40);
+  ASSERT_EQ(SettledReplicas(), 60u);
+  DeleteSteadily(9);
+  EXPECT_THAT(counts().dead_members, ::testing::AllOf(::testing::Ge(1u), ::testing::Le(6u)));
+  server(1).available_bytes = server(1).capacity_bytes / 10;
+  Delete(36);
+  Pass(20);
+  EXPECT_EQ(counts().dead_members, 1u);
+}
+
+TEST_F(BundleLoopTest, AChangeOfProtectionDoesNotWaitForFurtherDeaths) {
+  Put(40);
+  ASSERT_EQ(SettledReplicas(), 60u);
+  DeleteSteadily(3);
+  settings_.mutable_protections(0)->Clear();
+  SetRegistry();
+  for (const size_t i : {12, 16, 20}) {
+    Delete(i);
+    Pass(20);
+  }
+  EXPECT_EQ(counts().bundles, 0u);
 }
 
 TEST_F(BundleLoopTest, AFullStoreFreesDeadMembersWhileWritersWait) {
