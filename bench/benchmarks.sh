@@ -252,3 +252,9 @@ bench_sweep() {
   build_unless_given ballast ballastd gateway
   run_script sweep/sweep.py "$@"
 }
+
+bench_wear() {
+  install_minio
+  build_unless_given ballast ballastd
+  run_script s3/wear.py "$@"
+}
