@@ -125,6 +125,7 @@ bench_groups() {
 }
 
 bench_growth() {
+  install_minio
   build_unless_given ballast ballastd
   run_script s3/growth.py "$@"
 }

@@ -6,8 +6,8 @@ wrk is outside. The sides take turns; cells have the median and the range, and r
 
   kms     PUT and GET with SSE-KMS under a key of Vault, against SSE-S3 in a store without Vault.
   ldap    GETs of 1 KiB by 32 users of slapd, with sessions and with access keys, against 32 local users.
-  events  PUTs of 1 KiB to new keys, and the events that reach librdkafka's mock cluster (not a real Kafka) and
-          RabbitMQ meanwhile. MinIO has queue_dir, and like Ballast sends persistent messages with confirms.
+  events  PUTs of 1 KiB to new keys, and the events that reach a webhook, librdkafka's mock cluster (not a real Kafka)
+          and RabbitMQ meanwhile. MinIO has queue_dir, and like Ballast sends persistent messages with confirms.
   outage  Memory during a million PUTs while the mock cluster is down, against a store without events; then the time
           until all have arrived. It runs only if it is named.
   start   Starts of a store without integrations, against the programs in each directory of --against."""
@@ -38,9 +38,10 @@ from report import MIB, Report
 from s3_requests import presigned
 from stores import BUCKET, STORES, Ballast, Store, running
 from vault_server import VaultServer
+from webhook_receiver import WebhookReceiver
 from wrk_load import CONNECTIONS, STALL_SECONDS, Objects
 
-BROKERS = {"Kafka's mock": MockKafka, "RabbitMQ": RabbitMq}
+TARGETS = {"webhook": WebhookReceiver, "kafka": MockKafka, "rabbitmq": RabbitMq}
 MINIO_AMQP = {"delivery_mode": "2", "publishing_confirms": "on"}
 RULE = ("<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::BENCH:{}</Queue>"
         "<Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>")
@@ -192,8 +193,8 @@ def wait_delivered(machine: Machine, broker: Any, topic: str, expected: int) -> 
 
 
 def events(arguments: argparse.Namespace, report: Report) -> None:
-    for label, kind in BROKERS.items():
-        with with_service(kind, arguments) as (machine, broker):
+    for label in arguments.targets:
+        with with_service(TARGETS[label], arguments) as (machine, broker):
             for number, name in enumerate(turns(arguments.stores, arguments.event_rounds)):
                 topic = f"turn{number}"
                 with store_with_target(name, machine, broker, topic, arguments) as store:
@@ -203,6 +204,7 @@ def events(arguments: argparse.Namespace, report: Report) -> None:
                     puts = Objects(store, BUCKET, 1024).put(range(KEYS_MAX), CONNECTIONS, arguments.event_seconds)
                     count = delivered(machine, broker, topic) - 1
                 for row, value in {"PUTs per s without a rule": plain.rate, "PUTs per s": puts.rate,
+                                   "with / without a rule": puts.rate / plain.rate,
                                    "events per s": count / puts.seconds, "events / PUTs": count / puts.requests,
                                    "backlog at the end": puts.requests - count}.items():
                     report.add(name, f"{label}: {row}", value)
@@ -277,6 +279,7 @@ def main() -> int:
     parser.add_argument("--event-rounds", type=int, default=3)
     parser.add_argument("--event-seconds", type=int, default=9, help="MinIO reads its queue only every few seconds")
     parser.add_argument("--stores", type=names_of(["ballast", "minio"]), default="ballast,minio", help="of events")
+    parser.add_argument("--targets", type=names_of(TARGETS), default=list(TARGETS), help="of events")
     parser.add_argument("--events", type=int, default=1_000_000, help="of outage")
     parser.add_argument("--no-reference", action="store_true", help="outage omits the store without events")
     parser.add_argument("--against", type=Path, action="append", default=[], metavar="DIRECTORY")
