@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -68,12 +69,15 @@ struct Lifecycle::Cursor {
     bool of_uploads = false;
   };
 
-  Cursor(Bucket swept, const Round& round) : bucket(std::move(swept)) {
+  explicit Cursor(Bucket swept) : bucket(std::move(swept)) {}
+
+  // Only at its first turn, because most sweeps end within it, and a planner copies the rules.
+  void Begin(const Round& round) {
     planner.emplace(*bucket.rules, round.now, round.clocks);
     Add(planner->rules(), /*of_uploads=*/false);
-    std::vector<LifecycleRule> aborting = *bucket.rules;
-    std::erase_if(aborting, [](const LifecycleRule& rule) {
-      return rule.upload_age == absl::InfiniteDuration();
+    std::vector<LifecycleRule> aborting;
+    absl::c_copy_if(*bucket.rules, std::back_inserter(aborting), [](const LifecycleRule& rule) {
+      return rule.upload_age != absl::InfiniteDuration();
     });
     Add(aborting, /*of_uploads=*/true);
   }
@@ -89,7 +93,7 @@ struct Lifecycle::Cursor {
   std::deque<Listing> listings;  // that are not finished
   std::string after;
   std::optional<uint64_t> after_id;
-  std::optional<ExpiryPlanner> planner;
+  std::optional<ExpiryPlanner> planner;  // absent before Begin
   absl::Status first_failure;
 };
 
@@ -255,7 +259,7 @@ absl::Status Lifecycle::SweepBuckets(const std::vector<Bucket>& buckets, const R
     }
     std::unique_ptr<Cursor> cursor = std::move(earlier[bucket.name]);
     if (cursor == nullptr || !CheckSameRules(cursor->bucket, current).ok()) {
-      cursor = std::make_unique<Cursor>(*current, round);
+      cursor = std::make_unique<Cursor>(*current);
     }
     cursors[bucket.name] = std::move(cursor);
   }
@@ -281,6 +285,7 @@ absl::Status Lifecycle::SweepBuckets(const std::vector<Bucket>& buckets, const R
 }
 
 bool Lifecycle::TakeTurn(Cursor& cursor, const Round& round) {
+  if (!cursor.planner.has_value()) cursor.Begin(round);
   if (cursor.listings.empty()) return false;
   const auto& [prefix, of_uploads] = cursor.listings.front();
   const absl::StatusOr<bool> more =
@@ -295,7 +300,7 @@ bool Lifecycle::TakeTurn(Cursor& cursor, const Round& round) {
   cursor.listings.pop_front();
   cursor.after.clear();
   cursor.after_id.reset();
-  return true;
+  return !cursor.listings.empty();
 }
 
 absl::StatusOr<bool> Lifecycle::ExpireObjects(Cursor& cursor, const std::string& prefix,

@@ -29,13 +29,13 @@ const LifecycleRule* ExpiryPlanner::DueRule(const v1::ObjectInfo& entry,
   const absl::string_view name = absl::string_view(key_).substr(key_.find('/') + 1);
   const FilterFacts facts{PlainSizeOf(entry), DecodeTags(MetadataOf(entry, kTaggingName))};
   const auto due = std::ranges::find_if(rules_, [&](const LifecycleRule& rule) {
-    if (!rule.Selects(name, facts)) return false;
     if (entry.noncurrent_unix_ms() != 0) {
       return newer_noncurrent_ >= rule.noncurrent_kept &&
              now_ >= rule.NoncurrentExpiry(name, since_unix_ms, facts);
     }
-    return (entry.is_delete_marker() && rule.removes_sole_markers) ||
-           now_ >= rule.ObjectExpiry(name, since_unix_ms, facts);
+    return entry.is_delete_marker() && rule.removes_sole_markers
+               ? rule.Selects(name, facts)
+               : now_ >= rule.ObjectExpiry(name, since_unix_ms, facts);
   });
   return due == rules_.end() ? nullptr : &*due;
 }
