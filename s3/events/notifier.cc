@@ -161,7 +161,7 @@ void Notifier::DeliverToWebhook(GroupId group, const v1::FetchEventsRequest& fet
     status.Update(acknowledged);
     if (acknowledged.ok() && (!finished.empty() || (!retries && round.SetsFailuresAside()))) {
       failed_rounds = 0;
-      pause = finished.empty() ? kBusyPoll : absl::ZeroDuration();
+      pause = finished.empty() ? kBusyPoll : BrokerPause(fetched->events_size(), 0);
       delivered_ = true;
     } else if (acknowledged.ok() && retries && round.failed().size() <= kIsolatedFailuresMax &&
                std::ssize(round.failed()) == fetched->events_size()) {

@@ -4,6 +4,7 @@
 #include <curl/curl.h>
 
 #include <map>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -24,12 +25,11 @@ size_t DiscardResponse(char* /*data*/, size_t /*one*/, size_t size, void* /*cont
   return size;
 }
 
-// One request, which is in flight from its construction.
+// Posts one event at a time. It is reused, because setting up libcurl's handle takes many allocations.
 class EventPost {
  public:
-  EventPost(CurlConnections& connections, const Webhook& webhook, const v1::Event& event,
-            const std::string& body)
-      : request_(connections, webhook.url, /*use_proxy=*/false), event_(event) {
+  EventPost(CurlConnections& connections, const Webhook& webhook)
+      : request_(connections, webhook.url, /*use_proxy=*/false) {
     request_.AddHeader("Content-Type: application/json");
     request_.AddHeader("Expect:");
     if (!webhook.token.empty()) {
@@ -40,8 +40,6 @@ class EventPost {
     request_.Set(CURLOPT_TIMEOUT_MS,
                  CurlNumber{absl::ToInt64Milliseconds(DeliveryRound::kRequestTimeout)});
     request_.Set(CURLOPT_USERAGENT, "ballast");
-    request_.Set(CURLOPT_POSTFIELDSIZE, static_cast<CurlNumber>(body.size()));
-    request_.Set(CURLOPT_COPYPOSTFIELDS, body.c_str());
     request_.Set(CURLOPT_WRITEFUNCTION, &DiscardResponse);
     if (!webhook.certificates.empty() && webhook.configured) {
       static const auto* const kSystem =
@@ -50,6 +48,14 @@ class EventPost {
     } else if (!webhook.certificates.empty()) {
       request_.TrustCertificates(webhook.certificates);
     }
+  }
+
+  // Requires: its handle is not in the multi handle.
+  void Start(const v1::Event& event, std::string body) {
+    event_ = &event;
+    body_ = std::move(body);
+    request_.Set(CURLOPT_POSTFIELDSIZE, static_cast<CurlNumber>(body_.size()));
+    request_.Set(CURLOPT_POSTFIELDS, body_.c_str());
     request_.Start();
   }
 
@@ -62,16 +68,17 @@ class EventPost {
     // A receiver that takes the request and then hangs or disconnects counts as it would behind a proxy.
     const int unanswered = sent_bytes > 0 && code != CURLE_COULDNT_CONNECT ? 502 : 0;
     const int status = code == CURLE_OK ? request_.http_status() : unanswered;
-    round.OnResponse(event_, status);
+    round.OnResponse(*event_, status);
     if (code != CURLE_OK) return absl::UnavailableError(curl_easy_strerror(code));
     return AcceptsEvent(status) ? absl::OkStatus()
                                 : absl::UnavailableError(
-                                      absl::StrCat("HTTP status ", status, " for ", event_.key()));
+                                      absl::StrCat("HTTP status ", status, " for ", event_->key()));
   }
 
  private:
+  std::string body_;  // outlives the request
   CurlRequest request_;
-  const v1::Event& event_;
+  const v1::Event* event_ = nullptr;
 };
 
 }  // namespace
@@ -106,13 +113,16 @@ absl::Status WebhookSender::SendBodies(const Webhook& webhook,
   CURLM* const multi = connections_->handle();
   const client::Cancellation::Hook wake(&stop, [multi] { curl_multi_wakeup(multi); });
   const SteadyTime begun = RealClock().SteadyNow();
-  std::map<CURL*, std::unique_ptr<EventPost>> posts;
+  std::map<CURL*, std::unique_ptr<EventPost>> posts;  // in flight
+  std::vector<std::unique_ptr<EventPost>> idle;
   absl::Status first;
   while (!stop.cancelled()) {
     while (const v1::Event* event = round.Next(RealClock().SteadyNow() - begun)) {
-      auto post = std::make_unique<EventPost>(*connections_, webhook, *event, body_of(*event));
-      CURL* const handle = post->handle();
-      posts[handle] = std::move(post);
+      if (idle.empty()) idle.push_back(std::make_unique<EventPost>(*connections_, webhook));
+      idle.back()->Start(*event, body_of(*event));
+      CURL* const handle = idle.back()->handle();
+      posts[handle] = std::move(idle.back());
+      idle.pop_back();
     }
     if (posts.empty()) break;
     int count = 0;
@@ -121,7 +131,8 @@ absl::Status WebhookSender::SendBodies(const Webhook& webhook,
     while (const CURLMsg* message = curl_multi_info_read(multi, &count)) {
       CURL* const handle = message->easy_handle;
       first.Update(posts.at(handle)->Finish(message->data.result, round));
-      posts.erase(handle);
+      curl_multi_remove_handle(multi, handle);
+      idle.push_back(std::move(posts.extract(handle).mapped()));
     }
     if (posts.size() == before) curl_multi_poll(multi, nullptr, 0, kSenderPollMs, nullptr);
   }

@@ -47,6 +47,19 @@ void AuxiliaryTable::Scan(absl::string_view prefix, absl::string_view after, Vis
   });
 }
 
+bool AuxiliaryTable::HoldsAll(absl::string_view prefix, uint64_t count) const {
+  return records_.database() != nullptr &&
+         records_.database()->CountHeld(records_.id(), prefix) == count;
+}
+
+void AuxiliaryTable::ScanCounted(absl::string_view prefix, uint64_t count, absl::string_view after,
+                                 Visitor visit) const {
+  if (!HoldsAll(prefix, count)) return Scan(prefix, after, visit);
+  records_.database()->ScanHeld(records_.id(), prefix, after, [visit](const ObjectRecord& record) {
+    return visit(record.position(), record.inline_data());
+  });
+}
+
 void AuxiliaryTable::Rewrite(
     absl::string_view prefix,
     absl::FunctionRef<void(absl::string_view position, absl::string_view value)> visit) {

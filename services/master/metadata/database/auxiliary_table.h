@@ -60,9 +60,14 @@ class AuxiliaryTable {
 
   // As ObjectTable::Scan. `visit` must not change the table.
   void Scan(absl::string_view prefix, absl::string_view after, Visitor visit) const;
+  // Whether the database holds in memory all records below the prefix, of which there are `count`.
+  bool HoldsAll(absl::string_view prefix, uint64_t count) const;
+  // As Scan, for a prefix with `count` records. If HoldsAll, it does not search the store.
+  void ScanCounted(absl::string_view prefix, uint64_t count, absl::string_view after,
+                   Visitor visit) const;
 
   // Reads the records below a prefix. Those of a database are read as they were at construction, from any one
-  // thread; a table in memory must not change meanwhile.
+  // thread; a table in memory must not change meanwhile. It is not for events, which the database may hold.
   class Reader {
    public:
     Reader(const AuxiliaryTable& table, std::string prefix);

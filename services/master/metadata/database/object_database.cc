@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/database/object_database.h"
 
+#include <iterator>
 #include <limits>
 
+#include "absl/strings/match.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
@@ -19,11 +21,23 @@ using Access = store::OrderedStore::Access;
 constexpr uint64_t kDatabaseImageFormat = 1;
 constexpr size_t kRecordCacheBytes = MiB(2);
 constexpr size_t kCacheEntryBytes = 96;
+// About 2,000 events. A checkpoint writes them all in one turn of the executor.
+constexpr size_t kHeldBytesMax = MiB(2);
 
 void (*unreadable_handler)(const absl::Status&) = nullptr;
 
 std::string EndOfEntries(TableId table, absl::string_view key) {
   return RecordKey(table, key) + '\1';
+}
+
+size_t HeldBytesOf(const std::pair<const std::string, std::string>& held) {
+  return kCacheEntryBytes + held.first.size() + held.second.size();
+}
+
+// The least RecordKey of a scan.
+std::string StartOfScan(TableId table, absl::string_view prefix, absl::string_view after) {
+  const bool from_prefix = after.empty() || after < prefix;
+  return from_prefix ? RecordKey(table, prefix) : RecordKey(table, after) + '\0';
 }
 
 // The newer entries are not decoded.
@@ -94,6 +108,7 @@ absl::StatusOr<absl::string_view> ObjectDatabase::Restore(absl::string_view imag
 store::CheckpointWriter ObjectDatabase::BeginCheckpoint(const std::vector<OwnedTable>& owned) {
   changes_ = 0;
   EndSearches();
+  ReleaseHeld("");
   VarintWriter head;
   head.Number(kDatabaseImageFormat).Number(tables_created_).Number(owned.size());
   std::set<TableId> others = tables_;
@@ -121,6 +136,7 @@ absl::Status ObjectDatabase::Salvage(const std::vector<OwnedTable>& owned, uint6
   for (const TableId table : dropped_) in_use.erase(table);
   for (const TableId table : unswept_) in_use.erase(table);
   if (!in_use.empty()) return absl::UnavailableError("a shard is being imported or exported");
+  ReleaseHeld("");
   ASSIGN_OR_RETURN(const store::Salvaged salvaged, store_->Salvage());
   if (salvaged.store == nullptr) {
     ++recoveries_;
@@ -184,6 +200,7 @@ TableId ObjectDatabase::CreateTable(TableKind kind) {
 void ObjectDatabase::DropTable(TableId table) {
   dropped_.push_back(table);
   const std::string prefix = RecordKey(table, "");
+  ReleaseHeld(prefix);
   lost_values_.erase(lost_values_.lower_bound(prefix),
                      lost_values_.lower_bound(EndOfPrefix(prefix)));
 }
@@ -249,6 +266,8 @@ std::optional<ObjectRecord>& ObjectDatabase::Cache(TableId table, const std::str
 std::optional<ObjectRecord>& ObjectDatabase::Load(TableId table, absl::string_view position) {
   const std::string key = RecordKey(table, position);
   if (const auto cached = cache_.find(key); cached != cache_.end()) return cached->second;
+  if (const auto held = held_.find(key); held != held_.end())
+    return Cache(table, key, held->second);
   std::optional<std::string> value;
   CheckReadable(ReadStore([&](store::OrderedStore& store) -> absl::Status {
     ASSIGN_OR_RETURN(value, store.Get(key, Access::kNormal));
@@ -264,7 +283,7 @@ const ObjectRecord* ObjectDatabase::Find(TableId table, absl::string_view positi
 
 Prefetch ObjectDatabase::PlanPrefetch(TableId table, absl::string_view position) {
   std::string key = RecordKey(table, position);
-  if (cache_.contains(key)) return nullptr;
+  if (cache_.contains(key) || held_.contains(key)) return nullptr;
   if (const auto value = store_->Get(key, Access::kCachedOnly); value.ok()) {
     Cache(table, key, *value);
     return nullptr;
@@ -283,22 +302,78 @@ void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
   const std::string key = RecordKey(table, record.position());
   const ObjectCodec::Values& values = codec_.Encode(record, IsListed(KindOf(table)));
   ++changes_;
-  store_->Put(key, values.record);
+  if (const auto held = held_.find(key); held != held_.end()) {
+    held_bytes_ += values.record.size() - held->second.size();
+    held->second = values.record;
+  } else {
+    store_->Put(key, values.record);
+  }
   if (IsListed(KindOf(table))) store_->Put(ListingKey(table, record.position()), values.listing);
   lost_values_.erase(key);
   if (record.value_lost()) lost_values_[key] = PublicIdOf(record);
   cache_.erase(key);
 }
 
+void ObjectDatabase::Insert(TableId table, const ObjectRecord& record) {
+  // Until a salvage is settled, the store may have a record that the caller does not know of.
+  if (KindOf(table) != TableKind::kAuxiliary || !absl::StartsWith(record.position(), "/n") ||
+      held_bytes_ >= kHeldBytesMax || salvages_ != settled_salvages_) {
+    return Write(table, record);
+  }
+  std::string key = RecordKey(table, record.position());
+  ++changes_;
+  cache_.erase(key);
+  const std::string& value = codec_.Encode(record, /*with_listing=*/false).record;
+  held_bytes_ += HeldBytesOf(*held_.insert_or_assign(std::move(key), value).first);
+}
+
+uint64_t ObjectDatabase::CountHeld(TableId table, absl::string_view prefix) const {
+  const std::string first = RecordKey(table, prefix);
+  return std::distance(held_.lower_bound(first), held_.lower_bound(EndOfPrefix(first)));
+}
+
+void ObjectDatabase::ReleaseHeld(const std::string& prefix) {
+  for (auto held = held_.lower_bound(prefix);
+       held != held_.end() && absl::StartsWith(held->first, prefix); held = held_.erase(held)) {
+    store_->Put(held->first, held->second);
+    held_bytes_ -= HeldBytesOf(*held);
+  }
+}
+
+// Each step searches again, because a read by `fn` may cause a salvage.
+bool ObjectDatabase::VisitHeld(std::string& from, absl::string_view end,
+                               absl::FunctionRef<bool(const ObjectRecord&)> fn) {
+  for (auto held = held_.lower_bound(from); held != held_.end() && held->first < end;
+       held = held_.lower_bound(from)) {
+    const absl::StatusOr<ObjectRecord> record = codec_.Decode(
+        PositionOfRecordKey(held->first), /*in_history=*/false, /*is_listing=*/false, held->second);
+    CheckReadable(record.status());
+    from.assign(held->first).push_back('\0');
+    if (!fn(*record)) return false;
+  }
+  return true;
+}
+
+void ObjectDatabase::ScanHeld(TableId table, absl::string_view prefix, absl::string_view after,
+                              absl::FunctionRef<bool(const ObjectRecord&)> fn) {
+  std::string from = StartOfScan(table, prefix, after);
+  VisitHeld(from, EndOfPrefix(RecordKey(table, prefix)), fn);
+}
+
 void ObjectDatabase::Erase(TableId table, absl::string_view position) {
   EndSearches();
   const std::string key = RecordKey(table, position);
+  cache_.erase(key);
+  if (const auto held = held_.find(key); held != held_.end()) {
+    held_bytes_ -= HeldBytesOf(*held);
+    held_.erase(held);
+    return;
+  }
   constexpr uint64_t kEraseWeight = 6;  // its replay reads a table, and causes compactions
   changes_ += kEraseWeight;
   store_->Erase(key);
   lost_values_.erase(key);
   if (IsListed(KindOf(table))) store_->Erase(ListingKey(table, position));
-  cache_.erase(key);
 }
 
 const ObjectRecord* ObjectDatabase::CacheAt(TableId table, const store::Cursor& cursor) {
@@ -349,22 +424,23 @@ void ObjectDatabase::EndSearches() {
   search_.reset();
 }
 
-ObjectDatabase::Snapshot ObjectDatabase::TakeSnapshot(TableId table,
-                                                      const Snapshot* earlier) const {
+ObjectDatabase::Snapshot ObjectDatabase::TakeSnapshot(TableId table, const Snapshot* earlier) {
   if (earlier != nullptr && earlier->store == store_) return {store_, earlier->cursor->Fork()};
+  ReleaseHeld(RecordKey(table, ""));
   return {store_, store_->NewCursor(EndOfPrefix(RecordKey(table, "")), Access::kBulk)};
 }
 
 absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl::string_view after,
                                   absl::FunctionRef<bool(const ObjectRecord&)> fn,
                                   const Snapshot* earlier) {
-  const bool from_prefix = after.empty() || after < prefix;
-  std::string from = from_prefix ? RecordKey(table, prefix) : RecordKey(table, after) + '\0';
+  std::string from = StartOfScan(table, prefix, after);
+  const std::string end = EndOfPrefix(RecordKey(table, prefix));
+  const bool merges = !prefix.empty() && KindOf(table) == TableKind::kAuxiliary;
   return ReadStore([&](store::OrderedStore& store) -> absl::Status {
-    const auto cursor =
-        prefix.empty() ? TakeSnapshot(table, earlier).cursor
-                       : store.NewCursor(EndOfPrefix(RecordKey(table, prefix)), Access::kNormal);
+    const auto cursor = prefix.empty() ? TakeSnapshot(table, earlier).cursor
+                                       : store.NewCursor(end, Access::kNormal);
     for (cursor->Seek(from); cursor->valid(); cursor->Next()) {
+      if (merges && !VisitHeld(from, cursor->key(), fn)) return absl::OkStatus();
       ASSIGN_OR_RETURN(
           const ObjectRecord record,
           codec_.Decode(PositionOfRecordKey(cursor->key()), KindOf(table) == TableKind::kVersions,
@@ -372,6 +448,7 @@ absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl:
       if (!fn(record)) return absl::OkStatus();
       from.assign(cursor->key().data(), cursor->key().size()).push_back('\0');
     }
+    if (merges && cursor->status().ok()) VisitHeld(from, end, fn);
     return cursor->status();
   });
 }

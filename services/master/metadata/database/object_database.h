@@ -72,6 +72,9 @@ struct EntryLosses {
 
 // The records of all tables of a master, in an OrderedStore. ObjectTable is its interface.
 //
+// Most records of events are erased within a second. So new ones are *held* in memory, and only those that
+// remain at a checkpoint, a snapshot or a salvage are written to the store. Readers of store() miss held records.
+//
 // Concurrency: none. Failure: methods that return no status use CheckReadable.
 class ObjectDatabase {
  public:
@@ -101,7 +104,11 @@ class ObjectDatabase {
   // Takes a record out of the cache, before it is replaced or erased.
   std::optional<ObjectRecord> Take(TableId table, absl::string_view position);
   void Write(TableId table, const ObjectRecord& record);
+  // As Write, but it may hold the record. Requires: there is none at its position.
+  void Insert(TableId table, const ObjectRecord& record);
   void Erase(TableId table, absl::string_view position);
+  // The number of held records whose position starts with `prefix`.
+  uint64_t CountHeld(TableId table, absl::string_view prefix) const;
   // A table's records at one moment. Until it is read, it costs no memory, and only delays the
   // removal of replaced records from the disk.
   struct Snapshot {
@@ -109,11 +116,14 @@ class ObjectDatabase {
     std::unique_ptr<store::Cursor> cursor;
   };
   // Of the present, or of the moment of `earlier` unless a salvage has replaced its store.
-  Snapshot TakeSnapshot(TableId table, const Snapshot* earlier = nullptr) const;
+  Snapshot TakeSnapshot(TableId table, const Snapshot* earlier = nullptr);
   // As ObjectTable::Scan. `earlier` is as above, and requires an empty prefix.
   absl::Status Scan(TableId table, absl::string_view prefix, absl::string_view after,
                     absl::FunctionRef<bool(const ObjectRecord&)> fn,
                     const Snapshot* earlier = nullptr);
+  // The same, but only of the held records.
+  void ScanHeld(TableId table, absl::string_view prefix, absl::string_view after,
+                absl::FunctionRef<bool(const ObjectRecord&)> fn);
   // As Find, for the newest entry of `key` in a table of versions that existed at the moment.
   const ObjectRecord* FindAt(TableId table, absl::string_view key, const Moment& moment);
   // Null if FindAt would not wait for a disk.
@@ -172,6 +182,12 @@ class ObjectDatabase {
   // The record at the cursor, or null if it is at its end.
   const ObjectRecord* CacheAt(TableId table, const store::Cursor& cursor);
   void EndSearches();
+  // Visits the held records from the RecordKey `from` to before `end`, and advances `from` past each.
+  // Returns whether `fn` wants more.
+  bool VisitHeld(std::string& from, absl::string_view end,
+                 absl::FunctionRef<bool(const ObjectRecord&)> fn);
+  // Ends the holding of the records whose RecordKey starts with `prefix`, and writes them to the store.
+  void ReleaseHeld(const std::string& prefix);
 
   std::shared_ptr<store::OrderedStore> store_;
   ObjectCodec codec_;
@@ -193,6 +209,9 @@ class ObjectDatabase {
   // By RecordKey; also what was found to be absent.
   absl::node_hash_map<std::string, std::optional<ObjectRecord>> cache_;
   size_t cache_bytes_ = 0;  // at most
+  // Encoded, by RecordKey. The store has none of these keys.
+  std::map<std::string, std::string> held_;
+  size_t held_bytes_ = 0;
 
   LostValues lost_values_;
   std::function<void()> on_damage_;

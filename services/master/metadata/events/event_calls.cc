@@ -84,7 +84,10 @@ void ReadEventSource(const EventSource& source,
   queue.ForEach(source.order, [&](uint64_t time_ms, absl::string_view key) {
     const std::optional<mlog::PendingRecord> record = queue.Find(key);
     if (time_ms > source.until_ms || !record.has_value()) return false;
-    for (const uint64_t sequence : queue.SequencesOf(key, *record, source.events_per_key)) {
+    const bool needs_index = record->removals() > 1 && source.events_per_key > 1;
+    for (const uint64_t sequence : needs_index
+                                       ? queue.SequencesOf(key, *record, source.events_per_key)
+                                       : std::vector<uint64_t>{record->lowest_generation()}) {
       const std::optional<mlog::QueuedEvent> event = queue.FindEvent(sequence);
       if (!event.has_value() || !visit(*event)) return false;
     }
@@ -224,7 +227,9 @@ std::vector<Prefetch> PlanEventPrefetch(const MasterMachine& machine,
     const AuxiliaryTable& table = source.shard->auxiliary();
     if (table.records().database() == nullptr) continue;
     table.records().database()->TrimCache();
-    plan.emplace_back(EventLoader(source, table));
+    const std::string events = StoredEventQueue(table, *source.stored).EventPrefix();
+    if (!table.HoldsAll(events, source.stored->events()))
+      plan.emplace_back(EventLoader(source, table));
   }
   return plan;
 }

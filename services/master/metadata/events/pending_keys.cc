@@ -61,11 +61,12 @@ void PendingKeys::ForEach(Queue queue, absl::FunctionRef<bool(uint64_t, absl::st
   uint64_t left = CountOf(queue);
   if (left == 0) return;
   const std::string prefix = QueuePrefix(queue);
-  table_.Scan(prefix, prefix + std::max(OrderedBytes(FirstOf(queue)), std::string(after)),
-              [&](absl::string_view position, absl::string_view /*value*/) {
-                position.remove_prefix(prefix.size());
-                return visit(ReadOrdered(position), position.substr(kNumberBytes)) && --left > 0;
-              });
+  table_.ScanCounted(
+      prefix, left, prefix + std::max(OrderedBytes(FirstOf(queue)), std::string(after)),
+      [&](absl::string_view position, absl::string_view /*value*/) {
+        position.remove_prefix(prefix.size());
+        return visit(ReadOrdered(position), position.substr(kNumberBytes)) && --left > 0;
+      });
 }
 
 void PendingKeys::ForEachRemoval(

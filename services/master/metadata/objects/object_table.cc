@@ -60,7 +60,7 @@ void ObjectTable::Insert(ObjectRecord record, bool is_last) {
   state_->counts.Add(record, 1);
   if (database() != nullptr) {
     if (id() == 0) state_->id = database()->CreateTable(state_->kind);
-    database()->Write(id(), record);
+    is_last ? database()->Insert(id(), record) : database()->Write(id(), record);
   } else if (is_last) {
     state_->objects.insert(End(), std::move(record));
   } else {

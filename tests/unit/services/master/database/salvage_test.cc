@@ -354,7 +354,7 @@ TEST_F(SalvageTest, AReplayedRestorationOfALostEntryLeavesTheKeyUnreadable) {
   EXPECT_EQ(machine_->FindLostObjects().names, std::vector<std::string>{"b/gone"});
 }
 
-TEST_F(SalvageTest, AQueuedEventIsDeliveredInOrderOrCountedAsLost) {
+mlog::Command EventRuleOfB() {
   mlog::Command rules;
   rules.mutable_set_bucket_rules()->set_bucket("b");
   rules.mutable_set_bucket_rules()->set_revision(1);
@@ -362,7 +362,54 @@ TEST_F(SalvageTest, AQueuedEventIsDeliveredInOrderOrCountedAsLost) {
   rule.set_target("t");
   rule.set_id("of-the-event");
   rule.set_types(1 << mlog::EVENT_TYPE_PUT);
-  ASSERT_THAT(Log(rules), Succeeded());
+  return rules;
+}
+
+TEST_F(SalvageTest, EventsReachTheStoreOnlyWithACheckpointAndAreFetchedInTheSameOrder) {
+  const auto stored_records = [this] {
+    const ObjectTable& table = machine_->FindShard(ShardId(0))->auxiliary().records();
+    const std::string first = RecordKey(table.id(), "/n");
+    const auto cursor = table.database()->store()->NewCursor(EndOfPrefix(first), {});
+    int count = 0;
+    for (cursor->Seek(first); cursor->valid(); cursor->Next()) ++count;
+    return count;
+  };
+  const auto fetch = [](const MasterMachine& machine) {
+    v1::FetchEventsRequest request;
+    request.set_target("t");
+    v1::FetchEventsResponse fetched;
+    ReadEvents(machine, request, /*now_ms=*/0, fetched);
+    return fetched;
+  };
+  ASSERT_THAT(Log(EventRuleOfB()), Succeeded());
+  for (int round = 0; round < 12; ++round) {
+    for (int i = 0; i < 10; ++i) Change(Key(2 * rng_.Below(12)), /*erase=*/false);
+    const v1::FetchEventsResponse queued = fetch(model_);
+    mlog::Command acknowledge;
+    auto& done = *acknowledge.mutable_acknowledge_events();
+    done.set_target("t");
+    for (const v1::Event& event : queued.events()) {
+      if (rng_.OneIn(2)) done.add_sequences(event.sequence());
+      if (rng_.OneIn(8)) done.add_failed(event.sequence());
+    }
+    Log(acknowledge);
+    Start(images_);
+    Replay();
+    ASSERT_EQ(fetch(*machine_).DebugString(), fetch(model_).DebugString());
+    EXPECT_EQ(stored_records() > 0, round > 3) << round;
+    if (round % 4 != 3) continue;
+    images_ = TakeCheckpoint();
+    log_.clear();
+  }
+  Start(images_);
+  for (int i = 0; i < 5; ++i) Change(Key(2 * rng_.Below(12)), /*erase=*/false);
+  Replay();
+  RestoreFromBackup();
+  EXPECT_EQ(fetch(*machine_).DebugString(), fetch(model_).DebugString());
+}
+
+TEST_F(SalvageTest, AQueuedEventIsDeliveredInOrderOrCountedAsLost) {
+  ASSERT_THAT(Log(EventRuleOfB()), Succeeded());
   constexpr uint64_t kEvents = 400;
   for (uint64_t i = 0; i < kEvents; ++i) Change(Key(i % 5 * 2), /*erase=*/false);
   Replay();
