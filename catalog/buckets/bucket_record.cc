@@ -3,16 +3,21 @@
 
 #include <algorithm>
 #include <atomic>
+#include <deque>
 #include <mutex>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/documents/setting_table.h"
@@ -25,6 +30,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/memory_budget.h"
 #include "common/env/semaphore.h"
+#include "common/types/objects/key.h"
 
 namespace ballast::s3 {
 
@@ -33,6 +39,10 @@ namespace ballast::s3 {
 namespace {
 
 using nlohmann::json;
+
+// An attribute, like kPlainBucketEntry: "CREATED_UNIX_MS OWNER". The bucket has no other setting of access.
+constexpr char kBucketSummaryEntry[] = "bucket-summary";
+constexpr size_t kSummaryOwnerBytesMax = 256;
 
 json ToJson(const Bucket& bucket) {
   json record = {{"closing", bucket.state == Bucket::State::kClosing},
@@ -44,6 +54,24 @@ json ToJson(const Bucket& bucket) {
 }
 
 }  // namespace
+
+client::MetadataPairs BucketAttributes(const Bucket& bucket) {
+  client::MetadataPairs attributes;
+  if (!bucket.view.empty() || bucket.state == Bucket::State::kDeleted || !bucket.policy.empty()) {
+    return attributes;
+  }
+  if (bucket.lifecycle.empty() && bucket.replication.empty() && bucket.snapshots.empty() &&
+      !bucket.rules_pending) {
+    attributes.emplace_back(kPlainBucketEntry, "1");
+  }
+  if (bucket.acl.empty() && !bucket.public_read && bucket.ownership.empty() &&
+      bucket.public_access_block.empty() && bucket.namesakes.empty() && !bucket.promoted &&
+      client::IsOneLine(bucket.owner, kSummaryOwnerBytesMax)) {
+    attributes.emplace_back(kBucketSummaryEntry,
+                            absl::StrCat(bucket.created_unix_ms, " ", bucket.owner));
+  }
+  return attributes;
+}
 
 // Clients' texts need not be UTF-8.
 std::string EncodeBucket(const Bucket& bucket) {
@@ -64,7 +92,8 @@ absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& 
   bool sound = record.is_object();
   for (const setting::Row& row : setting::Rows()) {
     for (const setting::Field& field : row.fields) {
-      if (record.contains(field.name)) sound &= field.Write(record[field.name], bucket);
+      const auto value = record.find(std::string_view(field.name));
+      if (value != record.end()) sound &= field.Write(*value, bucket);
     }
   }
   for (const auto& [flag, state] : {std::pair("closing", Bucket::State::kClosing),
@@ -132,6 +161,34 @@ absl::Status RunInTurnOfBucket(const std::string& name, absl::FunctionRef<void()
 
 // How Buckets reads many records.
 
+namespace {
+
+// A damaged record gives a bucket without a generation, so that it hides no other bucket.
+Bucket BucketOfRecord(const std::string& name, const client::Records::Record& record,
+                      uint64_t write_epoch) {
+  absl::StatusOr<Bucket> bucket = DecodeBucket(name, record.text);
+  if (!bucket.ok()) {
+    bucket.emplace().name = name;
+  } else {
+    bucket->generation = record.generation;
+    bucket->write_epoch = write_epoch;
+  }
+  return *std::move(bucket);
+}
+
+std::optional<Bucket> BucketOfSummary(const v1::ObjectInfo& record) {
+  const std::pair<absl::string_view, absl::string_view> words =
+      absl::StrSplit(MetadataOf(record, kBucketSummaryEntry), absl::MaxSplits(' ', 1));
+  Bucket bucket;
+  if (!absl::SimpleAtoi(words.first, &bucket.created_unix_ms)) return std::nullopt;
+  bucket.name = record.key().substr(kReservedPrefix.size() + client::kBucketDirectory.size() + 1);
+  bucket.owner = std::string(words.second);
+  bucket.generation = record.generation();
+  return bucket;
+}
+
+}  // namespace
+
 absl::StatusOr<std::vector<Bucket>> Buckets::List() {
   return Select([](const Bucket&) { return true; });
 }
@@ -179,8 +236,36 @@ absl::StatusOr<uint64_t> Buckets::Count() {
 }
 
 absl::Status Buckets::ScanRecords(const client::ListOptions& range, Visitor visit) {
-  const auto all = [](const Bucket&) { return true; };
-  return Scan(range, /*with_plain=*/true, all, visit);
+  const uint64_t epoch = epoch_;
+  std::deque<Bucket> summarized;  // not visited yet
+  size_t unread = 0;
+  // Only a record that is read can end the scan, so each page has one.
+  const auto reads = [&](const v1::ObjectInfo& object) {
+    std::optional<Bucket> bucket = BucketOfSummary(object);
+    if (!bucket.has_value() || ++unread % std::clamp<size_t>(range.limit, 1, kListPageMax) == 0)
+      return true;
+    summarized.push_back(*std::move(bucket));
+    return false;
+  };
+  bool more = true;
+  const auto offer = [&](Bucket&& bucket) {
+    if (!more || !CheckBucketName(bucket.name).ok() || bucket.state == Bucket::State::kDeleted)
+      return;
+    if (bucket.generation != 0) ParseSettings(bucket);
+    more = visit(std::move(bucket));
+  };
+  const auto add = [&](const std::string& name, client::Records::Record&& record) {
+    for (; !summarized.empty() && summarized.front().name < name; summarized.pop_front()) {
+      offer(std::move(summarized.front()));
+    }
+    offer(BucketOfRecord(name, record, epoch));
+    return more;
+  };
+  client::ListOptions cancellable = range;
+  cancellable.cancel = cancel_;
+  RETURN_IF_ERROR(client::Records(client_, client::kBucketDirectory).Scan(cancellable, reads, add));
+  for (Bucket& bucket : summarized) offer(std::move(bucket));
+  return absl::OkStatus();
 }
 
 absl::Status Buckets::Scan(client::ListOptions range, bool with_plain, Filter wanted,
@@ -191,16 +276,10 @@ absl::Status Buckets::Scan(client::ListOptions range, bool with_plain, Filter wa
   };
   const auto add = [&](const std::string& name, client::Records::Record&& record) {
     if (!CheckBucketName(name).ok()) return true;
-    absl::StatusOr<Bucket> bucket = DecodeBucket(name, record.text);
-    if (!bucket.ok()) {
-      bucket.emplace().name = name;  // without a generation; it hides no other bucket
-    } else {
-      bucket->generation = record.generation;
-      bucket->write_epoch = epoch;
-    }
-    if (bucket->state == Bucket::State::kDeleted || !wanted(*bucket)) return true;
-    if (bucket->generation != 0) ParseSettings(*bucket);
-    return visit(*std::move(bucket));
+    Bucket bucket = BucketOfRecord(name, record, epoch);
+    if (bucket.state == Bucket::State::kDeleted || !wanted(bucket)) return true;
+    if (bucket.generation != 0) ParseSettings(bucket);
+    return visit(std::move(bucket));
   };
   range.cancel = cancel_;
   return client::Records(client_, client::kBucketDirectory).Scan(std::move(range), reads, add);

@@ -17,6 +17,9 @@ inline bool HasShardRules(const Bucket& bucket) {
          !bucket.encryption.empty();
 }
 
+// The attributes to store with its record.
+client::MetadataPairs BucketAttributes(const Bucket& bucket);
+
 // Reading a bucket's record takes several times its size in memory, and precedes authorization. So the
 // process reads only a few of the large ones at a time. Thread-safe.
 

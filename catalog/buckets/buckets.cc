@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/buckets/buckets.h"
 
+#include <future>
+#include <optional>
+
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/buckets/bucket_record.h"
@@ -31,16 +34,6 @@ namespace ballast::s3 {
 namespace {
 
 constexpr int kTriesMax = 100;
-
-client::MetadataPairs BucketAttributes(const Bucket& bucket) {
-  client::MetadataPairs attributes;
-  if (bucket.lifecycle.empty() && bucket.policy.empty() && bucket.replication.empty() &&
-      bucket.snapshots.empty() && !bucket.rules_pending && bucket.view.empty() &&
-      bucket.state != Bucket::State::kDeleted) {
-    attributes.emplace_back(kPlainBucketEntry, "1");
-  }
-  return attributes;
-}
 
 std::string KeyOf(const std::string& name) {
   return absl::StrCat(kReservedPrefix, client::kBucketDirectory, "/", name);
@@ -78,9 +71,30 @@ absl::Status Contended() {
 
 // The first objects must not be older than the history. After a failure, Lifecycle begins it.
 void BeginClockHistory(client::Client& client) {
+  if (client.Stat(kClockHistoryKey).ok()) return;  // a refused write would also wait for the log
   const WallReading wall = ReadWallClock();
   const std::string text = ClockHistory(wall.time, wall.synchronized).Serialize();
   client::Records(client).Store(kClockHistoryKey, text, 0).status().IgnoreError();
+}
+
+// Tries an idempotent change of all shards in a store of one group. This saves the two queries of the
+// controller that finding all groups takes. Absent unless the group has changed every shard.
+template <typename Response, typename Request>
+absl::StatusOr<std::optional<Response>> AskSoleGroup(client::Client& client,
+                                                     const Request& request) {
+  client::MetadataClient& metadata = client.metadata();
+  ASSIGN_OR_RETURN(const ShardConfig config, metadata.routing().Configuration());
+  if (config.groups.size() != 1) return std::nullopt;
+  absl::StatusOr<Response> response = metadata.Ask<Response>(config.groups[0].group, request, {});
+  if (ReasonOf(response.status()) == v1::REASON_UNKNOWN_GROUP) return std::nullopt;
+  RETURN_IF_ERROR(response.status());
+  if (response->shards_size() != std::ssize(config.owners)) return std::nullopt;
+  return *std::move(response);
+}
+
+absl::Status SetShardRules(client::Client& client, const v1::SetBucketRulesRequest& request) {
+  ASSIGN_OR_RETURN(const auto all, AskSoleGroup<v1::SetBucketRulesResponse>(client, request));
+  return all.has_value() ? absl::OkStatus() : client::Versions(client).SetRules(request);
 }
 
 }  // namespace
@@ -315,18 +329,24 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id()));
     }
   }
-  ASSIGN_OR_RETURN(const bool kept, DeletedBuckets(client_).Keep(deleted, key));
   ASSIGN_OR_RETURN(const bool finished, is_finished());
   if (finished) return absl::OkStatus();
+  // The next three steps may be repeated in any order while the record remains.
+  constexpr auto kBeside = std::launch::async | std::launch::deferred;
+  auto keeping = std::async(kBeside, [&] { return DeletedBuckets(client_).Keep(deleted, key); });
+  auto unprotecting =
+      std::async(kBeside, [&] { return client::EndBucketProtection(client_, deleted.name); });
   // This also detaches its deleted entries from the name.
   v1::SetBucketRulesRequest none;
   none.set_bucket(deleted.name);
   none.set_revision(deleted.generation);
-  const absl::Status removed = client::Versions(client_).SetRules(none);
+  const absl::Status removed = SetShardRules(client_, none);
+  const absl::Status unprotected = unprotecting.get();
+  ASSIGN_OR_RETURN(const bool kept, keeping.get());
   const bool is_full =
       ReasonOf(removed) == v1::REASON_NO_SPACE || ReasonOf(removed) == v1::REASON_METADATA_FULL;
   if (kept || HasShardRules(deleted) || !is_full) RETURN_IF_ERROR(removed);
-  RETURN_IF_ERROR(client::EndBucketProtection(client_, deleted.name));
+  RETURN_IF_ERROR(unprotected);
   const absl::Status status = BucketRecords(client_).RemoveIf(deleted.name, deleted.generation);
   const v1::Reason reason = ReasonOf(status);
   return reason == v1::REASON_OBJECT_NOT_FOUND || reason == v1::REASON_GENERATION_MISMATCH
@@ -361,7 +381,7 @@ absl::Status Buckets::CheckGroupsTakeRules(const std::string& name) {
   v1::SetBucketRulesRequest probe;
   probe.set_bucket(name);
   probe.set_revision(1);  // the lowest, so it changes nothing
-  return client::Versions(client_).SetRules(probe);
+  return SetShardRules(client_, probe);
 }
 
 absl::Status Buckets::ChangeRules(const std::string& name,
@@ -408,7 +428,7 @@ absl::Status Buckets::SendRules(const Bucket& bucket) {
     request.mutable_rules()->set_encrypted(!bucket.encryption.empty());
   request.set_revision(bucket.generation);
   request.set_write_epoch(bucket.write_epoch);
-  absl::Status status = client::Versions(client_).SetRules(request);
+  absl::Status status = SetShardRules(client_, request);
   if (ReasonOf(status) == v1::REASON_STALE_WRITE_EPOCH) LearnEpoch(DetailOf(status)->write_epoch());
   return status;
 }
@@ -435,7 +455,8 @@ absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
       bucket.rules_pending = false;
     }
     bucket.state = Bucket::State::kOpen;
-    RETURN_IF_ERROR(Store(bucket).status());
+    ASSIGN_OR_RETURN(const bool stored, Store(bucket));
+    if (stored && !bucket.rules_pending) return bucket;
   }
   return Contended();
 }
@@ -459,9 +480,16 @@ absl::StatusOr<uint64_t> Buckets::Admit(const Bucket& seen, uint64_t begun_unix_
 }
 
 absl::Status Buckets::InvalidateReads() {
-  const absl::StatusOr<uint64_t> epoch = client::RaiseWriteEpoch(client_.metadata(), epoch_, {});
-  if (epoch.ok()) LearnEpoch(*epoch);
-  return epoch.status();
+  v1::RaiseWriteEpochRequest request;
+  uint64_t epoch = epoch_ + 1;
+  request.set_epoch(epoch);
+  ASSIGN_OR_RETURN(const auto all, AskSoleGroup<v1::RaiseWriteEpochResponse>(client_, request));
+  if (!all.has_value() || all->previous_epoch_max() >= epoch) {
+    const uint64_t known = all.has_value() ? all->previous_epoch_max() : epoch - 1;
+    ASSIGN_OR_RETURN(epoch, client::RaiseWriteEpoch(client_.metadata(), known, {}));
+  }
+  LearnEpoch(epoch);
+  return absl::OkStatus();
 }
 
 }  // namespace ballast::s3

@@ -37,6 +37,13 @@ std::shared_ptr<DirectCall> StartDirectCall(MasterService& service, const Method
   if (name == "UpdateMetadata") return Start(service, call, &MasterService::UpdateMetadata);
   if (name == "ListParts") return Start(service, call, &MasterService::ListParts);
   if (name == "GetEventBacklog") return Start(service, call, &MasterService::GetEventBacklog);
+  if (name == "FetchEvents") return Start(service, call, &MasterService::FetchEvents);
+  if (name == "AcknowledgeEvents") return Start(service, call, &MasterService::AcknowledgeEvents);
+  if (name == "ListUploads") return Start(service, call, &MasterService::ListUploads);
+  if (name == "SetBucketRules") return Start(service, call, &MasterService::SetBucketRules);
+  if (name == "RaiseWriteEpoch") return Start(service, call, &MasterService::RaiseWriteEpoch);
+  if (name == "GetReplicationBacklog")
+    return Start(service, call, &MasterService::GetReplicationBacklog);
   return nullptr;
 }
 

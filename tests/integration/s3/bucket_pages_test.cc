@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
+#include <vector>
 
+#include "catalog/buckets/bucket_record.h"
+#include "catalog/buckets/buckets.h"
 #include "catalog/records/records.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -50,6 +53,44 @@ TEST_F(BucketPagesTest, APageSkipsTheBucketsOfOthers) {
   EXPECT_THAT(last.XmlAll("ContinuationToken"), IsEmpty());
   EXPECT_THAT(root_.Get(target + "&continuation-token=w6Q").Must().XmlAll("Name"), IsEmpty());
   EXPECT_THAT(root_.Get(target + std::string(1015, 'x')).Must().XmlAll("Name"), IsEmpty());
+}
+
+TEST_F(BucketPagesTest, AListingMergesSummariesWithRecordsThatHaveNone) {
+  s3::Buckets other_endpoint(store_.client());
+  const client::Records records(store_.client(), client::kBucketDirectory);
+  const Actor owner = store_.AddUser("merger");
+  std::vector<std::string> names;
+  for (int i = 0; i < 9; ++i) {
+    s3::Bucket bucket;
+    bucket.name = names.emplace_back("merged" + std::to_string(i));
+    bucket.created_unix_ms = 86'400'000;
+    if (i == 4 || i == 5) bucket.owner = "merger";
+    // A summary is all that a listing can know of a record without content.
+    const bool summarized = i % 4 != 1;
+    ASSERT_TRUE(records
+                    .Store(bucket.name, summarized ? "{}" : s3::EncodeBucket(bucket), 0,
+                           summarized ? s3::BucketAttributes(bucket) : client::MetadataPairs())
+                    .ok());
+  }
+  const Reply all = root_.Get("/?prefix=merged").Must();
+  EXPECT_EQ(all.XmlAll("Name"), names);
+  EXPECT_THAT(all.XmlAll("CreationDate"), ::testing::Each("1970-01-02T00:00:00.000Z"));
+  EXPECT_THAT(owner.Get("/").Must().XmlAll("Name"), ElementsAre("merged4", "merged5"));
+  ASSERT_TRUE(other_endpoint.Delete("merged2").ok());
+  Actor at_once = root_;
+  at_once.expires_caches = false;
+  EXPECT_THAT(at_once.Get("/?prefix=merged&max-buckets=3").XmlAll("Name"),
+              ElementsAre("merged0", "merged1", "merged3"));
+}
+
+TEST_F(BucketPagesTest, AnEndpointRaisesTheWriteEpochAboveThoseOfOthers) {
+  s3::Buckets first(store_.client());
+  s3::Buckets second(store_.client());
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(first.InvalidateReads().ok());
+    ASSERT_TRUE(second.InvalidateReads().ok());
+    EXPECT_GT(second.FindCurrent("paged0")->write_epoch, first.FindCurrent("paged0")->write_epoch);
+  }
 }
 
 }  // namespace
