@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <atomic>
 #include <deque>
+#include <map>
+#include <memory>
 #include <mutex>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -20,6 +22,7 @@
 #include "absl/strings/str_split.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/buckets/buckets.h"
+#include "catalog/buckets/stored_access.h"
 #include "catalog/documents/setting_table.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
@@ -176,14 +179,32 @@ Bucket BucketOfRecord(const std::string& name, const client::Records::Record& re
   return *std::move(bucket);
 }
 
-std::optional<Bucket> BucketOfSummary(const v1::ObjectInfo& record) {
+struct BucketSummary {
+  std::string name;
+  std::string owner;
+  uint64_t created_unix_ms = 0;
+};
+
+std::optional<BucketSummary> SummaryOf(const v1::ObjectInfo& record) {
   const std::pair<absl::string_view, absl::string_view> words =
       absl::StrSplit(MetadataOf(record, kBucketSummaryEntry), absl::MaxSplits(' ', 1));
+  BucketSummary summary{
+      .name = record.key().substr(kReservedPrefix.size() + client::kBucketDirectory.size() + 1),
+      .owner = std::string(words.second)};
+  if (!absl::SimpleAtoi(words.first, &summary.created_unix_ms)) return std::nullopt;
+  return summary;
+}
+
+// `access` has the parsed settings by owner, since no other setting differs.
+Bucket BucketOfSummary(BucketSummary summary,
+                       std::map<std::string, std::shared_ptr<const iam::BucketAccess>>& access) {
   Bucket bucket;
-  if (!absl::SimpleAtoi(words.first, &bucket.created_unix_ms)) return std::nullopt;
-  bucket.name = record.key().substr(kReservedPrefix.size() + client::kBucketDirectory.size() + 1);
-  bucket.owner = std::string(words.second);
-  bucket.generation = record.generation();
+  bucket.name = std::move(summary.name);
+  bucket.owner = std::move(summary.owner);
+  bucket.created_unix_ms = summary.created_unix_ms;
+  auto& parsed = access[bucket.owner];
+  if (parsed == nullptr) parsed = std::make_shared<iam::BucketAccess>(ParseAccess(bucket));
+  bucket.access = parsed;
   return bucket;
 }
 
@@ -237,34 +258,36 @@ absl::StatusOr<uint64_t> Buckets::Count() {
 
 absl::Status Buckets::ScanRecords(const client::ListOptions& range, Visitor visit) {
   const uint64_t epoch = epoch_;
-  std::deque<Bucket> summarized;  // not visited yet
-  size_t unread = 0;
+  std::deque<BucketSummary> summaries;  // not visited yet
+  size_t count = 0;
   // Only a record that is read can end the scan, so each page has one.
   const auto reads = [&](const v1::ObjectInfo& object) {
-    std::optional<Bucket> bucket = BucketOfSummary(object);
-    if (!bucket.has_value() || ++unread % std::clamp<size_t>(range.limit, 1, kListPageMax) == 0)
+    std::optional<BucketSummary> summary = SummaryOf(object);
+    if (!summary.has_value() || ++count % std::clamp<size_t>(range.limit, 1, kListPageMax) == 0)
       return true;
-    summarized.push_back(*std::move(bucket));
+    if (CheckBucketName(summary->name).ok()) summaries.push_back(*std::move(summary));
     return false;
   };
   bool more = true;
-  const auto offer = [&](Bucket&& bucket) {
-    if (!more || !CheckBucketName(bucket.name).ok() || bucket.state == Bucket::State::kDeleted)
-      return;
-    if (bucket.generation != 0) ParseSettings(bucket);
-    more = visit(std::move(bucket));
+  const auto visit_summaries = [&](absl::string_view end) {
+    std::map<std::string, std::shared_ptr<const iam::BucketAccess>> access;
+    for (; more && !summaries.empty() && summaries.front().name < end; summaries.pop_front()) {
+      more = visit(BucketOfSummary(std::move(summaries.front()), access));
+    }
   };
   const auto add = [&](const std::string& name, client::Records::Record&& record) {
-    for (; !summarized.empty() && summarized.front().name < name; summarized.pop_front()) {
-      offer(std::move(summarized.front()));
-    }
-    offer(BucketOfRecord(name, record, epoch));
+    visit_summaries(name);
+    if (!more || !CheckBucketName(name).ok()) return more;
+    Bucket bucket = BucketOfRecord(name, record, epoch);
+    if (bucket.state == Bucket::State::kDeleted) return true;
+    if (bucket.generation != 0) ParseSettings(bucket);
+    more = visit(std::move(bucket));
     return more;
   };
   client::ListOptions cancellable = range;
   cancellable.cancel = cancel_;
   RETURN_IF_ERROR(client::Records(client_, client::kBucketDirectory).Scan(cancellable, reads, add));
-  for (Bucket& bucket : summarized) offer(std::move(bucket));
+  visit_summaries("\xff");
   return absl::OkStatus();
 }
 

@@ -317,9 +317,11 @@ absl::Status AuthorizeEmptyBucketList(Call& call) {
   return allowed;
 }
 
-bool IsVisibleBucket(const Call& call, const Bucket& bucket) {
-  const auto visible = VisibleBuckets(call, {bucket});
-  return visible.ok() && !visible->empty();
+// Empty unless the caller may see it. A bucket is too large to be copied for each entry.
+std::vector<Bucket> IfVisible(const Call& call, Bucket&& bucket) {
+  std::vector<Bucket> one;
+  one.push_back(std::move(bucket));
+  return VisibleBuckets(call, std::move(one)).value_or(std::vector<Bucket>());
 }
 
 }  // namespace
@@ -341,11 +343,12 @@ absl::Status ListBuckets(Call& call) {
   ListedEntries entries;
   uint64_t count = 0;
   std::string last;
-  const auto add = [&](Bucket&& bucket) {
+  const auto add = [&](Bucket&& scanned) {
+    const std::vector<Bucket> visible = IfVisible(call, std::move(scanned));
+    if (visible.empty()) return true;
+    const Bucket& bucket = visible.front();
     const std::string& name = RequestedNameOf(bucket);
-    if (name <= after || !absl::StartsWith(name, prefix) || !IsVisibleBucket(call, bucket)) {
-      return true;
-    }
+    if (name <= after || !absl::StartsWith(name, prefix)) return true;
     if (++count > limit) return false;
     last = name;
     const pugi::xml_node one = entries.Add("Bucket");
