@@ -256,6 +256,7 @@ absl::StatusOr<uint64_t> Buckets::Count() {
   return count;
 }
 
+// A bucket with a summary is not read. It then has only its name, owner, creation time and `access`.
 absl::Status Buckets::ScanRecords(const client::ListOptions& range, Visitor visit) {
   const uint64_t epoch = epoch_;
   std::deque<BucketSummary> summaries;  // not visited yet

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/buckets/buckets.h"
 
-#include <future>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -329,24 +328,18 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id()));
     }
   }
+  ASSIGN_OR_RETURN(const bool kept, DeletedBuckets(client_).Keep(deleted, key));
   ASSIGN_OR_RETURN(const bool finished, is_finished());
   if (finished) return absl::OkStatus();
-  // The next three steps may be repeated in any order while the record remains.
-  constexpr auto kBeside = std::launch::async | std::launch::deferred;
-  auto keeping = std::async(kBeside, [&] { return DeletedBuckets(client_).Keep(deleted, key); });
-  auto unprotecting =
-      std::async(kBeside, [&] { return client::EndBucketProtection(client_, deleted.name); });
   // This also detaches its deleted entries from the name.
   v1::SetBucketRulesRequest none;
   none.set_bucket(deleted.name);
   none.set_revision(deleted.generation);
   const absl::Status removed = SetShardRules(client_, none);
-  const absl::Status unprotected = unprotecting.get();
-  ASSIGN_OR_RETURN(const bool kept, keeping.get());
   const bool is_full =
       ReasonOf(removed) == v1::REASON_NO_SPACE || ReasonOf(removed) == v1::REASON_METADATA_FULL;
   if (kept || HasShardRules(deleted) || !is_full) RETURN_IF_ERROR(removed);
-  RETURN_IF_ERROR(unprotected);
+  RETURN_IF_ERROR(client::EndBucketProtection(client_, deleted.name));
   const absl::Status status = BucketRecords(client_).RemoveIf(deleted.name, deleted.generation);
   const v1::Reason reason = ReasonOf(status);
   return reason == v1::REASON_OBJECT_NOT_FOUND || reason == v1::REASON_GENERATION_MISMATCH
