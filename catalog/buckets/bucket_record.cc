@@ -257,6 +257,7 @@ absl::StatusOr<uint64_t> Buckets::Count() {
 }
 
 // A bucket with a summary is not read. It then has only its name, owner, creation time and `access`.
+// A bucket with a summary has only what decides who may list it: no other setting is filled in.
 absl::Status Buckets::ScanRecords(const client::ListOptions& range, Visitor visit) {
   const uint64_t epoch = epoch_;
   std::deque<BucketSummary> summaries;  // not visited yet

@@ -35,6 +35,12 @@ std::shared_ptr<DirectCall> StartDirectCall(MasterService& service, const Method
   if (name == "SealChunks") return Start(service, call, &MasterService::SealChunks);
   if (name == "CommitObject") return Start(service, call, &MasterService::CommitObject);
   if (name == "UpdateMetadata") return Start(service, call, &MasterService::UpdateMetadata);
+  if (name == "AbortWrite") return Start(service, call, &MasterService::AbortWrite);
+  if (name == "BeginUpload") return Start(service, call, &MasterService::BeginUpload);
+  if (name == "FinishPart") return Start(service, call, &MasterService::FinishPart);
+  if (name == "SetObjectLock") return Start(service, call, &MasterService::SetObjectLock);
+  if (name == "GetUsage") return Start(service, call, &MasterService::GetUsage);
+  if (name == "GetHistory") return Start(service, call, &MasterService::GetHistory);
   if (name == "ListParts") return Start(service, call, &MasterService::ListParts);
   if (name == "GetEventBacklog") return Start(service, call, &MasterService::GetEventBacklog);
   if (name == "FetchEvents") return Start(service, call, &MasterService::FetchEvents);
