@@ -83,6 +83,17 @@ TEST_F(BucketPagesTest, AListingMergesSummariesWithRecordsThatHaveNone) {
               ElementsAre("merged0", "merged1", "merged3"));
 }
 
+TEST_F(BucketPagesTest, ANewOwnerCanUseABucketAsSoonAsItIsListed) {
+  Actor owner = store_.AddUser("heir");
+  root_.Put("/inherited").Must();
+  owner.expires_caches = false;
+  EXPECT_EQ(owner.Get("/inherited/absent").Xml("Code"), "AccessDenied");  // this caches the bucket
+  s3::Buckets other_endpoint(store_.client());
+  ASSERT_TRUE(other_endpoint.Change("inherited", [](s3::Bucket& one) { one.owner = "heir"; }).ok());
+  EXPECT_THAT(owner.Get("/").Must().XmlAll("Name"), ElementsAre("inherited"));
+  EXPECT_EQ(owner.Get("/inherited/absent").Xml("Code"), "NoSuchKey");
+}
+
 TEST_F(BucketPagesTest, AnEndpointRaisesTheWriteEpochAboveThoseOfOthers) {
   s3::Buckets first(store_.client());
   s3::Buckets second(store_.client());
