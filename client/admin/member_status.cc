@@ -2,7 +2,6 @@
 #include "client/admin/member_status.h"
 
 #include <map>
-#include <thread>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -21,24 +20,17 @@ constexpr absl::Duration kAskAgainTimeout = absl::Seconds(8);
 template <typename Request, typename Member>
 void AskEach(MasterApi& api, std::vector<Member>& members, Cancellation* cancel,
              absl::Duration timeout = AdaptedTimeout(kAskTimeout)) {
-  std::vector<std::thread> threads;
-  threads.reserve(members.size());
-  for (Member& member : members) {
-    const auto ask = [&api, &member, cancel, timeout] {
-      typename decltype(member.status)::value_type response;
-      const absl::Status status = api.Run(member.address, CallContext{timeout, cancel},
-                                          MakeCall<Request>(Request(), &response));
-      if (status.ok()) {
-        member.status = std::move(response);
-      } else {
-        member.status = status;
-      }
-    };
-    if (!TryStartThread(threads, ask)) ask();
-  }
-  for (std::thread& thread : threads) {
-    thread.join();
-  }
+  RunInParallel(members.size(), [&](size_t i) {
+    Member& member = members[i];
+    typename decltype(member.status)::value_type response;
+    const absl::Status status = api.Run(member.address, CallContext{timeout, cancel},
+                                        MakeCall<Request>(Request(), &response));
+    if (status.ok()) {
+      member.status = std::move(response);
+    } else {
+      member.status = status;
+    }
+  });
 }
 
 std::vector<ControllerStatus> AskControllersAt(MasterApi& api,

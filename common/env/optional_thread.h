@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -27,6 +31,21 @@ bool TryStartDetached(Work work) {
   if (!TryStartThread(threads, std::move(work))) return false;
   threads.front().detach();
   return true;
+}
+
+// Calls work(i) for each i < count, on at most `threads_max` threads, of which one is the caller's.
+// The calls begin in the order of i.
+template <typename Work>
+void RunInParallel(size_t count, const Work& work, size_t threads_max = SIZE_MAX) {
+  std::atomic<size_t> next = 0;
+  const auto run = [&] {
+    for (size_t i = next++; i < count; i = next++) work(i);
+  };
+  std::vector<std::thread> threads;
+  while (threads.size() + 1 < std::min(count, threads_max) && TryStartThread(threads, run)) {
+  }
+  run();
+  for (std::thread& thread : threads) thread.join();
 }
 
 }  // namespace ballast

@@ -2,13 +2,11 @@
 #include "importer/minio/disk_import.h"
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -18,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "common/base/status_macros.h"
+#include "common/env/optional_thread.h"
 #include "importer/minio/disk_config.h"
 #include "importer/minio/disk_space.h"
 #include "importer/minio/disk_store.h"
@@ -68,16 +67,10 @@ constexpr size_t kRemovalThreadsMax = 16;
 // Runs `step` in parallel for each index whose status is still OK.
 void AdvanceEach(std::vector<absl::Status>& statuses,
                  absl::FunctionRef<absl::Status(size_t)> step) {
-  std::atomic<size_t> next = 0;
-  std::vector<std::thread> threads(std::min(statuses.size(), kRemovalThreadsMax));
-  for (std::thread& thread : threads) {
-    thread = std::thread([&] {
-      for (size_t i = next++; i < statuses.size(); i = next++) {
-        if (statuses[i].ok()) statuses[i] = step(i);
-      }
-    });
-  }
-  for (std::thread& thread : threads) thread.join();
+  const auto advance = [&](size_t i) {
+    if (statuses[i].ok()) statuses[i] = step(i);
+  };
+  RunInParallel(statuses.size(), advance, kRemovalThreadsMax);
 }
 
 absl::Status RemovalQueue::Add(const History& history) {

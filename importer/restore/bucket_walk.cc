@@ -8,7 +8,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -385,18 +384,12 @@ constexpr size_t kKeysPerBatch = 1000;
 absl::Status InParallel(size_t count, size_t threads_max,
                         absl::FunctionRef<absl::Status(size_t)> work) {
   std::vector<absl::Status> results(count);
-  std::atomic<size_t> next = 0;
-  const auto run = [&] {
-    for (size_t i = next++; i < count; i = next++) {
-      results[i] = work(i);
-      if (!results[i].ok()) next = count;
-    }
+  std::atomic<bool> failed = false;
+  const auto run = [&](size_t i) {
+    if (!failed) results[i] = work(i);
+    if (!results[i].ok()) failed = true;
   };
-  std::vector<std::thread> threads;
-  while (threads.size() + 1 < std::min(count, threads_max) && TryStartThread(threads, run)) {
-  }
-  run();
-  for (std::thread& thread : threads) thread.join();
+  RunInParallel(count, run, threads_max);
   for (const absl::Status& result : results) RETURN_IF_ERROR(result);
   return absl::OkStatus();
 }

@@ -2,7 +2,6 @@
 #include "admin/methods/buckets/key_history.h"
 
 #include <algorithm>
-#include <atomic>
 #include <cstddef>
 #include <optional>
 #include <thread>
@@ -285,21 +284,15 @@ absl::StatusOr<std::vector<absl::Status>> KeyRestorer::PerformAll(
     absl::FunctionRef<absl::Status()> progress) {
   std::vector<absl::Status> results(count);
   absl::Status reported;
-  std::atomic<size_t> next = 0;
-  const auto work = [&](bool reports) {
-    for (size_t i = next++; i < count && !call_.cancel.cancelled(); i = next++) {
-      results[i] = perform(i);
-      if (!reports || RealClock().SteadyNow() < next_progress_) continue;
-      next_progress_ = RealClock().SteadyNow() + kRestoreProgressInterval;
-      reported.Update(progress());
-    }
+  const std::thread::id reporter = std::this_thread::get_id();
+  const auto work = [&](size_t i) {
+    if (call_.cancel.cancelled()) return;
+    results[i] = perform(i);
+    if (std::this_thread::get_id() != reporter || RealClock().SteadyNow() < next_progress_) return;
+    next_progress_ = RealClock().SteadyNow() + kRestoreProgressInterval;
+    reported.Update(progress());
   };
-  std::vector<std::thread> threads;
-  while (threads.size() + 1 < std::min(kRestoreThreads, count) &&
-         TryStartThread(threads, [&work] { work(false); })) {
-  }
-  work(true);
-  for (std::thread& thread : threads) thread.join();
+  RunInParallel(count, work, kRestoreThreads);
   if (call_.cancel.cancelled())
     return absl::CancelledError("interrupted; run it again with the same time to continue");
   RETURN_IF_ERROR(reported);

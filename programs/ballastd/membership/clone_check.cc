@@ -17,7 +17,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -323,12 +322,10 @@ void RunControllerProbe(const security::StoredSecurity& stored, const std::strin
 
 void RunControllerProbes(const security::StoredSecurity& stored,
                          std::map<std::string, ControllerProbe>& probes) {
-  std::vector<std::thread> threads;
-  for (auto& probe : probes) {
-    const auto ask = [&stored, &probe] { RunControllerProbe(stored, probe.first, probe.second); };
-    if (!TryStartThread(threads, ask)) ask();
-  }
-  for (std::thread& thread : threads) thread.join();
+  RunInParallel(probes.size(), [&](size_t i) {
+    auto& [address, probe] = *std::next(probes.begin(), static_cast<std::ptrdiff_t>(i));
+    RunControllerProbe(stored, address, probe);
+  });
 }
 
 // Asks the known controllers, and then the addresses that they have for this node.

@@ -2,7 +2,6 @@
 #include "programs/ballastd/membership/second_cluster.h"
 
 #include <map>
-#include <thread>
 #include <vector>
 
 #include "absl/algorithm/container.h"
@@ -31,18 +30,13 @@ std::map<std::string, std::string> FindLeaders(const std::string& cluster_id,
                                                const std::set<std::string>& addresses) {
   std::map<std::string, std::string> leaders;
   for (const std::string& address : addresses) leaders[address];
-  std::vector<std::thread> threads;
-  for (auto& leader : leaders) {
-    const auto ask = [&cluster_id, &leader] {
-      const auto response =
-          CallServer<v1::GetAuthorityResponse>(*MakeEnrollmentChannel(leader.first, ""), "",
-                                               v1::GetAuthorityRequest(), kLeaderProbeTimeout);
-      if (!response.ok() || response->cluster_id() != cluster_id) return;
-      leader.second = security::FingerprintOf(response->authority()).value_or("");
-    };
-    if (!TryStartThread(threads, ask)) ask();
-  }
-  for (std::thread& thread : threads) thread.join();
+  RunInParallel(leaders.size(), [&](size_t i) {
+    auto& [address, fingerprint] = *std::next(leaders.begin(), static_cast<std::ptrdiff_t>(i));
+    const auto response = CallServer<v1::GetAuthorityResponse>(
+        *MakeEnrollmentChannel(address, ""), "", v1::GetAuthorityRequest(), kLeaderProbeTimeout);
+    if (!response.ok() || response->cluster_id() != cluster_id) return;
+    fingerprint = security::FingerprintOf(response->authority()).value_or("");
+  });
   std::erase_if(leaders, [](const auto& leader) { return leader.second.empty(); });
   return leaders;
 }
