@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock_sync.h"
+#include "common/env/optional_thread.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/record.h"
 #include "common/types/cluster/downtime.h"
@@ -67,11 +68,15 @@ absl::Status MarkLifecycleClock(client::Client& client) {
   });
 }
 
+void RenewStartMarks(const std::vector<std::string>& paths) {
+  RunInParallel(paths.size(), [&](size_t i) { hold::RenewStartMark(paths[i]); });
+}
+
 absl::Status EndSessionsOf(Store& store) {
   RETURN_IF_ERROR(client::EndAllSessions(store.client(), /*is_copy=*/true));
   s3::runs_on_unrecorded_copy = false;
   RETURN_IF_ERROR(MarkLifecycleClock(store.client()));  // if RecordOldCopy could not
-  for (const std::string& path : WorkingPathsOf(store)) hold::RenewStartMark(path);
+  RenewStartMarks(WorkingPathsOf(store));
   return absl::OkStatus();
 }
 
@@ -95,7 +100,7 @@ std::unique_ptr<PeriodicJob> EndEarlierSessions(Store& store, bool is_copy,
                                                 std::vector<std::string>& notes) {
   const std::vector<std::string> paths = WorkingPathsOf(store);
   if (!is_copy && !store.rolled_back() && absl::c_none_of(paths, hold::HasLostStartMark)) {
-    for (const std::string& path : paths) hold::RenewStartMark(path);
+    RenewStartMarks(paths);
     return nullptr;
   }
   RememberEarlierState(paths);
