@@ -66,7 +66,7 @@ class DiskFiles {
  public:
   virtual ~DiskFiles() = default;
 
-  // One result for each step. The steps of one disk run in order, also after a failure. A machine that
+  // One result for each step. Changes of one disk run in order, also after a failure. A machine that
   // does not respond is waited for; if that is cancelled, its steps are UNAVAILABLE.
   virtual std::vector<FileResult> Run(absl::Span<const FileStep> steps) = 0;
 };

@@ -2,6 +2,7 @@
 #include "programs/ballastd/minio/machines.h"
 
 #include <algorithm>
+#include <atomic>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -12,12 +13,14 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/synchronization/notification.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/identity/access_keys.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/env/optional_thread.h"
 #include "common/rpc/server/grpc_server.h"
 #include "common/rpc/server/server_call.h"
 #include "common/rpc/status_bridge.h"
@@ -181,6 +184,13 @@ constexpr int kFileServiceThreads = 16;
 constexpr size_t kPieceBytesMax = MiB(1);
 constexpr size_t kPieceOverheadBytes = 64;
 constexpr uint64_t kReadBytesPerCallMax = GiB(4);
+// Several threads keep hard disks busy. One for each step would cost more than steps that are cached.
+constexpr size_t kStepsPerThread = 8;
+
+// Such steps are short, and may run in any order.
+bool ReadsMetadata(const FileStep& step) {
+  return step.kind <= FileStep::kMeasure && step.kind != FileStep::kReadRange;
+}
 
 // Collects results in messages of bounded size, sends them, and deletes itself.
 class ResultStream final : public grpc::ServerWriteReactor<v1::AccessMinioResponse> {
@@ -272,13 +282,17 @@ absl::Status RunOfferedSteps(const MinioFileService::Offer& offer,
   for (const auto& step : request.steps()) {
     ASSIGN_OR_RETURN(steps.emplace_back(), AdmitFileStep(offer, step));
   }
-  uint64_t bytes = 0;
+  std::vector<FileResult> results(steps.size());
+  std::atomic<uint64_t> bytes = 0;
+  const auto run = [&](size_t i) {
+    if (bytes <= kReadBytesPerCallMax) results[i] = RunOfferedStep(offer, steps[i]);
+    bytes += results[i].bytes.size();
+  };
+  const size_t threads = absl::c_all_of(steps, ReadsMetadata) ? steps.size() / kStepsPerThread : 1;
+  RunInParallel(steps.size(), run, std::min<size_t>(threads, kFileServiceThreads));
+  if (bytes > kReadBytesPerCallMax) return absl::ResourceExhaustedError("the call reads too much");
   for (size_t i = 0; i < steps.size(); ++i) {
-    const FileResult result = RunOfferedStep(offer, steps[i]);
-    bytes += result.bytes.size();
-    if (bytes > kReadBytesPerCallMax)
-      return absl::ResourceExhaustedError("the call reads too much");
-    stream.Add(static_cast<uint32_t>(i), result);
+    stream.Add(static_cast<uint32_t>(i), std::exchange(results[i], {}));
   }
   return absl::OkStatus();
 }
@@ -340,6 +354,7 @@ constexpr absl::Duration kOutagePause = absl::Milliseconds(500);
 constexpr absl::Duration kOutageLogInterval = absl::Seconds(10);
 // Keeps a request with paths of the greatest length below the limit of a message.
 constexpr size_t kStepsPerCallMax = 512;
+constexpr int kBatchesInFlightMax = 2;
 
 struct FileCall {
   std::vector<size_t> indexes;  // of its steps among all
@@ -380,22 +395,69 @@ absl::StatusOr<std::vector<FileResult>> ReceiveResults(const std::string& host, 
 RemoteDisks::RemoteDisks(Options options, const client::Cancellation& cancel)
     : options_(std::move(options)), cancel_(cancel) {}
 
+struct RemoteDisks::Batch {
+  std::vector<FileStep> steps;
+  std::vector<FileResult> results;
+  absl::Notification done;
+};
+
 std::vector<FileResult> RemoteDisks::Run(absl::Span<const FileStep> steps) {
-  std::vector<FileResult> results(steps.size());
-  std::set<size_t> open;
   const std::string own = options_.own_host + "/";
   // The service names the file systems, and guards the removals.
   const bool only_reads = std::ranges::all_of(
       steps, [](const FileStep& step) { return step.kind < FileStep::kMeasure; });
-  for (size_t i = 0; i < steps.size(); ++i) {
-    if (!only_reads || !steps[i].path.starts_with(own)) {
-      open.insert(open.end(), i);
+  const auto is_remote = [&](const FileStep& step) {
+    return !only_reads || !step.path.starts_with(own);
+  };
+  std::vector<FileStep> remote;
+  absl::c_copy_if(steps, std::back_inserter(remote), is_remote);
+  std::vector<FileResult> received =
+      !remote.empty() && absl::c_all_of(remote, ReadsMetadata) ? CallInBatch(remote) : Call(remote);
+  std::vector<FileResult> results;
+  results.reserve(steps.size());
+  auto next = received.begin();
+  for (FileStep step : steps) {
+    if (is_remote(step)) {
+      results.push_back(std::move(*next++));
       continue;
     }
-    FileStep local = steps[i];
-    local.path.erase(0, own.size() - 1);
-    results[i] = s3::importer::minio::RunStep(nullptr, local);
+    step.path.erase(0, own.size() - 1);
+    results.push_back(s3::importer::minio::RunStep(nullptr, step));
   }
+  return results;
+}
+
+std::vector<FileResult> RemoteDisks::CallInBatch(const std::vector<FileStep>& steps) {
+  std::shared_ptr<Batch> batch;
+  std::ptrdiff_t first = 0;
+  {
+    const absl::MutexLock lock(&mu_);
+    if (waiting_ == nullptr) waiting_ = std::make_shared<Batch>();
+    batch = waiting_;
+    first = std::ssize(batch->steps);
+    batch->steps.insert(batch->steps.end(), steps.begin(), steps.end());
+    if (first == 0) {
+      mu_.Await(absl::Condition(
+          +[](int* count) { return *count < kBatchesInFlightMax; }, &batches_in_flight_));
+      ++batches_in_flight_;
+      waiting_ = nullptr;
+    }
+  }
+  if (first == 0) {
+    batch->results = Call(batch->steps);
+    batch->done.Notify();
+    const absl::MutexLock lock(&mu_);
+    --batches_in_flight_;
+  }
+  batch->done.WaitForNotification();
+  const auto own = std::make_move_iterator(batch->results.begin() + first);
+  return {own, own + std::ssize(steps)};
+}
+
+std::vector<FileResult> RemoteDisks::Call(const std::vector<FileStep>& steps) {
+  std::vector<FileResult> results(steps.size());
+  std::set<size_t> open;
+  for (size_t i = 0; i < steps.size(); ++i) open.insert(open.end(), i);
   while (!open.empty()) {
     std::map<std::string, FileCall> calls;
     for (const size_t index : open) {

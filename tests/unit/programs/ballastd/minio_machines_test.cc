@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/byte_units.h"
 #include "common/base/uuid.h"
+#include "common/env/optional_thread.h"
 #include "common/rpc/server/grpc_server.h"
 #include "gmock/gmock.h"
 #include "importer/s3/destination_space.h"
@@ -139,6 +140,22 @@ TEST_F(MinioFilesTest, ReadsMoreThanFitsInAMessageOrACall) {
   const std::vector<FileStep> steps(600, FileStep{FileStep::kList, Remote("/files/key")});
   EXPECT_THAT(disks_.Run(steps).back().directory.subdirectories, ::testing::ElementsAre("data"));
   EXPECT_TRUE(absl::IsNotFound(Step(FileStep::kList, "/files/other").status));
+}
+
+TEST_F(MinioFilesTest, ThreadsThatShareCallsGetTheirOwnResultsInOrder) {
+  constexpr size_t kKeys = 32;
+  const auto path = [](size_t key) { return absl::StrCat("/files/", key % kKeys, "/xl.meta"); };
+  for (size_t key = 0; key < kKeys; ++key) Write(path(key), path(key));
+  RunInParallel(kKeys, [&](size_t first) {
+    for (size_t count = 1; count < 12; ++count) {
+      std::vector<FileStep> steps(count);
+      for (size_t i = 0; i < count; ++i)
+        steps[i] = {FileStep::kReadAll, Remote(path(first + i)), 99};
+      const std::vector<FileResult> results = disks_.Run(steps);
+      ASSERT_EQ(results.size(), count);
+      for (size_t i = 0; i < count; ++i) EXPECT_EQ(results[i].bytes, path(first + i));
+    }
+  });
 }
 
 TEST_F(MinioFilesTest, OffersOnlyMiniosFiles) {
