@@ -12,6 +12,7 @@
 #include "common/types/chunks/blocks.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_set.h"
+#include "services/chunkserver/store/unread_writes.h"
 
 namespace ballast::chunkserver {
 
@@ -274,6 +275,7 @@ std::optional<ToldLists> ChunkStore::AllTold(ReporterId id) {
 void ChunkStore::CountRead(ChunkHandle handle) {
   absl::MutexLock lock(&mu_);
   ++counters_.reads;
+  if (const auto facts = index_.Find(handle)) UnreadWrites::OfProcess().OnRead(facts->length_bytes);
   for (auto& [id, builder] : reporters_) {
     builder.OnRead(handle);
   }
