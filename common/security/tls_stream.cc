@@ -193,6 +193,7 @@ class TlsStream final : public ByteStream {
       needed += piece.size() +
                 CeilDiv(piece.size(), RecordCipher::kContentBytesMax) * RecordCipher::kAddedBytes;
     }
+    if (needed == 0) return absl::OkStatus();
     const size_t capacity = std::min(needed, kRecordBufferBytes);
     const auto output = std::make_unique_for_overwrite<char[]>(capacity);
     size_t filled = 0;

@@ -15,17 +15,17 @@ def mixed(data: bytes) -> bytes:
     return data.translate(FIVE_BITS) if data and data[0] % 3 == 0 else data
 
 
-def key_in_shard(bucket, prefix, shard=0):
+def key_in_shard(bucket: str, prefix: str | int, shard: int = 0) -> str:
     keys = (f"{prefix}-{number}" for number in itertools.count())
     return next(key for key in keys if xxhash.xxh64_intdigest(f"{bucket}/{key}") % SHARDS == shard)
 
 
-def bundle_samples(bucket, count=8):
+def bundle_samples(bucket: str, count: int = 8) -> dict[str, bytes]:
     """Contents by key."""
     return {key_in_shard(bucket, f"bundled/{number}"): random.Random(number).randbytes(20_000).hex().encode()
             for number in range(count)}
 
 
-def is_compressed_member(stat):
+def is_compressed_member(stat: dict[str, object]) -> bool:
     """Takes the output of `ballast stat --json`."""
     return stat.get("layouts") == ["bundle"] and "compressed_bytes" in stat

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/types/span.h"
+#include "common/base/byte_units.h"
 #include "common/base/steady_time.h"
 
 // Where to punch holes, which container to compact next, and how much space to keep for that. Pure.
