@@ -77,8 +77,8 @@ std::string DisposalAdvice(const v1::Registry& registry,
       removed.cost().chunks_lost() > 0
           ? absl::StrCat("keep ", disk, " for the chunks that were given up")
           : absl::StrCat("erase ", disk, " before you give it away"),
-      ". Only a working disk of a running ballastd loses the store's keys; if someone else may "
-      "read another one, run 'ballast secure --rotate'\n");
+      ". If it was not working just now, it still has the store's keys; if someone else may read "
+      "it, run 'ballast secure --rotate'\n");
 }
 
 absl::Status RunServersRemove(Command& command) {
