@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Ballast with default settings on six disks, compared with MinIO with 4+2: ./dev bench erasure [--only LAYOUTS]
+"""Large objects with default settings, compared with MinIO, which has 4+2: ./dev bench erasure [--only LAYOUTS]
 
 Each store runs alone in network namespaces, on this machine's disk. Both compute MD5 ETags and sync before they
 acknowledge. Each round starts the stores empty, in alternating order. Standard output gets a Markdown table for each
 layout, and one of the ratios to MinIO in all of them.
 
 Layouts:
+  one-disk    One machine without redundancy.
   six-disks   One machine. GETs come from the page cache.
   cluster     Three machines with two disks each. Ballast's are joined by invitation and use TLS between them. MinIO
               runs without TLS, and as minio-tls with it, which includes the client's connections.
@@ -13,8 +14,11 @@ Layouts:
               Needs root, FUSE and loop devices.
 
 Rows:
-  64MiB, 4MiB, 256KiB          PUT, GET and disk use, on 4, 8 and 32 connections. six-disks has no 256KiB.
-  64MiB-single, 256KiB-single  One connection, on six-disks and on hard-disks respectively.
+  64MiB, 4MiB, 256KiB          PUT, GET and disk use, on 4, 8 and 32 connections.
+  64MiB-single, 256KiB-single  One connection.
+  text, text-single            six-disks: as 64MiB and 64MiB-single with source code, which Ballast compresses.
+  10GiB     one-disk: as 64MiB with ten times the data. Most GETs then come from the disk.
+  multipart six-disks: uploads of 8 parts of 8 MiB, which are sent at once.
   ranges    six-disks and cluster: GET of 4 KiB and of 1 MiB at random offsets of the 64 MiB objects, and of 4 KiB
             in one object of 1 GiB, on 16 connections.
   degraded  six-disks: GET with two disks hidden under an empty read-only file system.
@@ -58,6 +62,7 @@ def parse_arguments() -> argparse.Namespace:
                         help="of each measurement of PUTs, which also ends after 1 GiB; GETs take half as long")
     parser.add_argument("--objects", type=int, default=20, help="the smaller number for the row 'start'")
     parser.add_argument("--https", action="store_true", help="Ballast's client uses TLS too, as that of minio-tls does")
+    parser.add_argument("--round-trip-ms", type=int, default=0, help="between the machines; a process relays packets")
     parser.add_argument("--ballastd-flags", default="", help="as --ballastd-flags='--a 1'")
     parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
     parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
@@ -67,6 +72,8 @@ def parse_arguments() -> argparse.Namespace:
         arguments.rounds, arguments.seconds, arguments.objects = 1, 0.3, 2
     if min(arguments.rounds, arguments.seconds, arguments.objects) <= 0:
         parser.error("--rounds, --seconds and --objects must be positive")
+    if arguments.round_trip_ms < 0:
+        parser.error("--round-trip-ms must not be negative")
     if {"degraded", "rebuild"} & set(arguments.rows) and not {"64MiB", "4MiB"} & set(arguments.rows):
         parser.error("the rows degraded and rebuild need the objects of the row 64MiB or 4MiB")
     if "ranges" in arguments.rows and "64MiB" not in arguments.rows:

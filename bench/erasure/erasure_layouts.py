@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 from typing import Callable, Iterator
 
-from erasure_load import LargeObjects
+from erasure_load import LargeObjects, multipart_rate
 from erasure_stores import DISKS, STORES, CodedBallast, Reference
 from hard_disks import HardDisks
 from hosts import run
@@ -20,6 +20,7 @@ from local_cluster import poll_until
 from machines import TIMEOUT_SECONDS
 from namespaces import new_machines
 from report import MIB, Report
+from sites import distant_sites
 from stores import Store, running
 
 
@@ -29,13 +30,18 @@ class Load:
     size: int
     count_max: int
     connections: int
+    text: bool = False
+    time_factor: int = 1  # of --seconds
 
 
 LOADS = {"64MiB": Load("64 MiB", 64 * MIB, 16, 4),
          "4MiB": Load("4 MiB", 4 * MIB, 256, 8),
          "256KiB": Load("256 KiB", MIB // 4, 4096, 32),
          "64MiB-single": Load("64 MiB on one connection", 64 * MIB, 8, 1),
-         "256KiB-single": Load("256 KiB on one connection", MIB // 4, 4096, 1)}
+         "256KiB-single": Load("256 KiB on one connection", MIB // 4, 4096, 1),
+         "text": Load("64 MiB of text", 64 * MIB, 16, 4, text=True),
+         "text-single": Load("64 MiB of text on one connection", 64 * MIB, 8, 1, text=True),
+         "10GiB": Load("10 GiB in objects of 64 MiB", 64 * MIB, 160, 4, time_factor=10)}
 RANGE_CONNECTIONS = 16
 WARM_UP_OBJECTS = 8
 GROWTH = 100
@@ -70,8 +76,9 @@ def warm_up(store: Store) -> None:
 
 
 def put(store: Store, load: Load, report: Report) -> LargeObjects:
-    objects = LargeObjects(store, load.size, load.connections)
-    report.add(store.name, f"PUT {load.title}, MiB/s", objects.put_rate(load.count_max, store.arguments.seconds))
+    objects = LargeObjects(store, load.size, load.connections, load.text)
+    seconds = store.arguments.seconds * load.time_factor
+    report.add(store.name, f"PUT {load.title}, MiB/s", objects.put_rate(load.count_max, seconds))
     wait_converted(store)
     return objects
 
@@ -85,10 +92,12 @@ def put_and_get(store: Store, rows: list[str], report: Report) -> Stored:
         objects = put(store, load, report)
         used = allocated_bytes(*disks) - before
         report.add(store.name, f"GET {load.title}, MiB/s", objects.get_rate(store.arguments.seconds / 2))
-        if load.connections > 1:
+        if load.connections > 1 and not load.text and load.time_factor == 1:
             stored[load] = objects
             if not isinstance(store, Reference):
                 report.add(store.name, f"disk bytes per byte, {load.title}", used / (objects.count * load.size))
+    if "multipart" in rows and not isinstance(store, Reference):
+        report.add(store.name, "multipart upload of 8 x 8 MiB, MiB/s", multipart_rate(store, 8, 8 * MIB, uploads=5))
     if "ranges" in rows and not isinstance(store, Reference):
         get_ranges(store, stored[LOADS["64MiB"]], report)
     return stored
@@ -160,9 +169,16 @@ def six_disks(name: str, rows: list[str], arguments: argparse.Namespace, report:
             rebuild(store, report)
 
 
-def cluster(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
-    with new_machines(arguments, "abc", DISKS // 3) as machines, running(STORES[name](machines, arguments)) as store:
+def one_disk(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
+    with new_machines(arguments, "a", 1) as machines, running(STORES[name](machines, arguments)) as store:
         put_and_get(store, rows, report)
+
+
+def cluster(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
+    with new_machines(arguments, "abc", DISKS // 3) as machines, contextlib.ExitStack() as cleanup:
+        if arguments.round_trip_ms:
+            cleanup.enter_context(distant_sites(machines, [arguments.round_trip_ms] * 3))
+        put_and_get(cleanup.enter_context(running(STORES[name](machines, arguments))), rows, report)
 
 
 @contextlib.contextmanager
@@ -242,9 +258,12 @@ class Layout:
 
 
 LAYOUTS = {
+    "one-disk": Layout(one_disk, ["ballast", "minio"], ["64MiB", "4MiB", "10GiB"]),
     "six-disks": Layout(six_disks, ["ballast", "minio", "limit"],
-                        ["64MiB", "4MiB", "64MiB-single", "ranges", "degraded", "rebuild"]),
-    "cluster": Layout(cluster, ["ballast", "minio", "minio-tls", "limit"], ["64MiB", "4MiB", "256KiB", "ranges"]),
+                        ["64MiB", "4MiB", "64MiB-single", "text", "text-single", "multipart", "ranges", "degraded",
+                         "rebuild"]),
+    "cluster": Layout(cluster, ["ballast", "minio", "minio-tls", "limit"],
+                      ["64MiB", "4MiB", "256KiB", "64MiB-single", "ranges"]),
     "hard-disks": Layout(hard_disks, ["ballast", "minio", "limit"],
-                         ["64MiB", "4MiB", "256KiB", "256KiB-single", "start", "rebuild-small"]),
+                         ["64MiB", "4MiB", "256KiB", "64MiB-single", "256KiB-single", "start", "rebuild-small"]),
 }

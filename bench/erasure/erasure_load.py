@@ -11,11 +11,15 @@ import random
 import re
 import socket
 import ssl
+import statistics
 import time
+from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.connection import Connection, wait
 from typing import Callable
+from xml.etree import ElementTree
 
 from machines import TIMEOUT_SECONDS
+from paths import TOP
 from report import MIB
 from s3_requests import presigned
 from stores import BUCKET, KEYS, Store
@@ -30,14 +34,14 @@ Request = Callable[[socket.socket, int, memoryview], None]
 
 
 class LargeObjects:
-    """Objects of random bytes, of which `count` are stored. Each begins with its number, which every GET checks, as it
-    does the length. Rates are in MiB/s."""
+    """Objects of random bytes or of text, of which `count` are stored. Each begins with its number, which every GET
+    checks, as it does the length. Rates are in MiB/s."""
 
-    def __init__(self, store: Store, size: int, connections: int) -> None:
+    def __init__(self, store: Store, size: int, connections: int, text: bool = False) -> None:
         self.store, self.size, self.connections = store, size, connections
         self.count = 0
         self._series = next(SERIES)
-        self._content = os.urandom(size - TAG_BYTES)
+        self._content = source_text(size - TAG_BYTES) if text else os.urandom(size - TAG_BYTES)
 
     def path(self, number: int) -> str:
         return f"/{BUCKET}/{self._series}-{number // KEYS_PER_PREFIX}/{number}"
@@ -126,6 +130,33 @@ class LargeObjects:
             pipes = [start_worker(work, cleanup) for _ in range(connections)]
             begins, ends = zip(*collect(pipes, started))
         return started(), started() * self.size / MIB / (max(ends) - min(begins))
+
+
+def source_text(length: int) -> bytes:
+    """The masters' and servers' C++, repeated. A repeat is further away than any compressor of a store looks."""
+    text = b"".join(path.read_bytes() for path in sorted((TOP / "services").rglob("*.cc")))
+    return (text * (length // len(text) + 1))[:length]
+
+
+def multipart_rate(store: Store, parts: int, part_bytes: int, uploads: int) -> float:
+    """The median in MiB/s of uploads in turn, each of which sends its parts at once."""
+    part = os.urandom(part_bytes)
+    etag = hashlib.md5(part).hexdigest()
+    listed = "".join(f"<Part><PartNumber>{n + 1}</PartNumber><ETag>{etag}</ETag></Part>" for n in range(parts))
+
+    def upload(path: str) -> float:
+        begin = time.monotonic()
+        upload_id = ElementTree.fromstring(store.request("POST", path, uploads="")).findtext("{*}UploadId", "")
+        with ThreadPoolExecutor(parts) as pool:
+            list(pool.map(lambda n: store.request("PUT", path, part, uploadId=upload_id, partNumber=str(n + 1)),
+                          range(parts)))
+        result = store.request("POST", path, f"<CompleteMultipartUpload>{listed}</CompleteMultipartUpload>".encode(),
+                               uploadId=upload_id)
+        if b"<Error>" in result:
+            raise RuntimeError(f"the upload failed: {result[:500]!r}")
+        return parts * part_bytes / MIB / (time.monotonic() - begin)
+
+    return statistics.median(upload(f"/{BUCKET}/multipart/{number}") for number in range(uploads))
 
 
 def tag(number: int) -> bytes:

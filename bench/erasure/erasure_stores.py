@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stores of ./dev bench erasure, each on six disks."""
+"""The stores of ./dev bench erasure."""
 
 import ssl
 from pathlib import Path
@@ -36,7 +36,8 @@ class CodedBallast(Ballast):
             self.tls = ssl.create_default_context(cafile=certificate)
             self._https_flags = ["--tls-certificate", certificate, "--tls-key", key]
         super().set_up()
-        poll_until(lambda: self.count_disks("alive") == DISKS, TIMEOUT_SECONDS, "all disks are alive")
+        disks = sum(len(machine.disks) for machine in self.machines)
+        poll_until(lambda: self.count_disks("alive") == disks, TIMEOUT_SECONDS, "all disks are alive")
 
     def count_disks(self, liveness: str) -> int:
         return sum(server["liveness"] == liveness for server in self.machines[0].query("disk", "list"))

@@ -12,7 +12,9 @@ has: `ballast` with `mc`, and the admin API and the console with S3 or MinIO's a
 So is a growth of more than twice what the job needs, which is 1 or 10. The machine's speed can change between the
 two sizes, so compare a growth with MinIO's.
 
-`growth` times ListBuckets, DeleteBucket and 'ballast user list'. `clients` times the packages."""
+The group `settings` has the settings of buckets, `store` has status and administration, and `transfers` has the
+commands that move content. The benchmark `growth` times ListBuckets, DeleteBucket and 'ballast user list', and
+`clients` times the packages."""
 
 import argparse
 import collections
@@ -109,14 +111,15 @@ def run_group(name: str, rows: list[Row], arguments: argparse.Namespace) -> bool
     table = [[row.name.replace("$n", f"{size:,}"), step.interface, *cells(row, step, figures)]
              for row, size, figures in zip(rows, sizes, results) for step in row.steps]
     unit = "CPU s/GiB" if rows[0].cpu else "ms"
-    print_markdown([name, "interface", unit, "MinIO", "ratio", "at ten times", "MinIO", "ratio", "growth"], table)
+    print_markdown([name, "interface", unit, "MinIO's", "speed ratio", "at ten times", "MinIO's", "speed ratio",
+                    "growth"], table)
     return not any("FAILED" in line for line in table)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="./dev bench sweep", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", type=names_of(GROUPS), default=list(GROUPS), help=f"some of {','.join(GROUPS)}")
+    parser.add_argument("--only", type=names_of(GROUPS), default=list(GROUPS), help=f"some of: {', '.join(GROUPS)}")
     parser.add_argument("--rows", default="", help="only the rows whose names match this regular expression")
     parser.add_argument("--seconds", type=float, default=0.1, help="for repeating each step (default: %(default)s)")
     parser.add_argument("--disks", type=int, default=1, help="of each store (default: %(default)s)")
@@ -128,6 +131,9 @@ def main() -> int:
     if reason := enter_namespaces():
         sys.exit(f"this benchmark needs network namespaces: {reason}")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
+    print("A speed ratio above 1 means that Ballast is faster. MinIO has no figure where it lacks a like operation.")
+    if arguments.quick:
+        print("--quick only checks that each step runs. Its figures are single cold requests.")
     groups = {name: [row for row in GROUPS[name] if re.search(arguments.rows, row.name)] for name in arguments.only}
     return int(not all([run_group(name, rows, arguments) for name, rows in groups.items() if rows]))
 
