@@ -10,14 +10,12 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/functional/function_ref.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/optional_thread.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/tree_copy.h"
 #include "common/raft/storage/member_folder.h"
@@ -209,19 +207,15 @@ class Repairer {
     }
   }
 
-  void ForEachCopy(absl::FunctionRef<void(size_t)> work) const {
-    RunInParallel(directories_.size(), work, options_.threads_max);
-  }
-
   void RestoreSkeleton() {
-    ForEachCopy([this](size_t i) {
+    for (size_t i = 0; i < directories_.size(); ++i) {
       for (const char* name : {"", "/log", "/log/wal", "/log/snapshot"}) {
         result_.copies[i].Update(EnsureDirectory(fs_, directories_[i] + name));
         result_.copies[i].Update(fs_.SyncDir(directories_[i] + name));
       }
       result_.copies[i].Update(
           fs_.Open(JoinPath(directories_[i], "log/reserve"), OpenMode::kCreate).status());
-    });
+    }
   }
 
   // A snapshot that no copy has intact is left to the log, which knows whether it is needed.
@@ -308,18 +302,18 @@ class Repairer {
     if (options_.still_current && !options_.still_current()) return absl::OkStatus();
     Copies copies = Load(name, /*bypass_cache=*/false);
     ASSIGN_OR_RETURN(const std::string content, Merge(copies, kind, intact));
-    ForEachCopy([&](size_t i) {
-      if (!result_.copies[i].ok()) return;
+    for (size_t i = 0; i < copies.size(); ++i) {
+      if (!result_.copies[i].ok()) continue;
       if (Matches(copies[i], kind, content)) {
         result_.copies[i] = copies[i].Sync();  // a killed process may have left a repair unsynced
-        return;
+        continue;
       }
       const std::string path = JoinPath(directories_[i], name);
       result_.copies[i] = kind == Kind::kReplaced || !copies[i].opened().ok()
                               ? WriteFileAtomically(fs_, path, content)
                               : Patch(path, copies[i], kind, content);
       if (result_.copies[i].ok()) LogWarning("mirror.repaired", {{"file", path}});
-    });
+    }
     return absl::OkStatus();
   }
 

@@ -45,9 +45,8 @@ struct RepairOptions {
   // first, and the gate is held only for a file whose copies differ.
   absl::Mutex* gate = nullptr;
   // Asked with the gate held; false if a copy has been dropped since the repair began.
-  std::function<bool()> still_current = nullptr;
+  std::function<bool()> still_current;
   const std::atomic<bool>* stop = nullptr;
-  size_t threads_max = 1;  // each works on one copy at a time
 };
 
 struct RepairResult {

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/optional_thread.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/mirror.h"
@@ -51,25 +50,18 @@ class Mirror::Opener {
     mirror->stale_source_ = stale_source_;
     mirror->disks_.SetWitness(options_.witness);
     RETURN_IF_ERROR(mirror->disks_.Commit());
-    const std::vector<size_t> members = mirror->disks_.members();
-    std::vector<absl::Status> claims(members.size());
-    const auto claim = [&](size_t i) {
-      claims[i] = ClaimCopy(fs_, path(members[i]), mirror->care_[members[i]].locks);
-      if (claims[i].ok()) claims[i] = ReleaseCopy(fs_, path(members[i]));
-    };
-    RunInParallel(members.size(), claim, ThreadsMax());
-    for (size_t i = 0; i < members.size(); ++i) {
-      if (claims[i].ok()) continue;
-      if (mirror->disks_.members().size() == 1) return claims[i];
-      mirror->disks_.Drop(members[i], claims[i]);
+    for (const size_t disk : mirror->disks_.members()) {
+      absl::Status claimed = ClaimCopy(fs_, path(disk), mirror->care_[disk].locks);
+      if (claimed.ok()) claimed = ReleaseCopy(fs_, path(disk));
+      if (claimed.ok()) continue;
+      if (mirror->disks_.members().size() == 1) return claimed;
+      mirror->disks_.Drop(disk, claimed);
     }
     return mirror;
   }
 
  private:
   const std::string& path(size_t disk) const { return options_.disks[disk]; }
-  // As in DiskSet, disks take turns unless there is a timeout.
-  size_t ThreadsMax() const { return options_.timeout.has_value() ? states_.size() : 1; }
 
   // A rebuild of the database gives up what an absent disk may have intact, so the operator decides.
   absl::Status CheckSurvivor(const std::string& directory) {
@@ -84,21 +76,13 @@ class Mirror::Opener {
   }
 
   absl::Status FindCurrentCopies() {
-    // In order, so that one of two processes gets all locks.
     for (size_t i = 0; i < states_.size(); ++i) {
       states_[i].path = path(i);
       states_[i].problem = LockCopy(fs_, path(i), care_[i].locks);
       if (absl::IsFailedPrecondition(states_[i].problem)) return states_[i].problem;
-    }
-    std::vector<absl::StatusOr<Finding>> inspected(states_.size());
-    const auto inspect = [&](size_t i) {
       if (states_[i].problem.ok()) states_[i].problem = SettleMaster(fs_, path(i));
       if (states_[i].problem.ok()) states_[i].problem = SettleCopy(fs_, path(i));
-      inspected[i] = InspectDisk(fs_, path(i));
-    };
-    RunInParallel(states_.size(), inspect, ThreadsMax());
-    for (size_t i = 0; i < states_.size(); ++i) {
-      ASSIGN_OR_RETURN(Finding finding, std::move(inspected[i]));
+      ASSIGN_OR_RETURN(Finding finding, InspectDisk(fs_, path(i)));
       if (finding.record.has_value()) states_[i].epoch = finding.record->epoch;
       findings_.push_back(std::move(finding));
     }
@@ -177,7 +161,7 @@ class Mirror::Opener {
       std::vector<std::string> directories;
       directories.reserve(current_.size());
       for (const size_t disk : current_) directories.push_back(JoinPath(path(disk), service));
-      const RepairResult result = RepairCopies(fs_, directories, {.threads_max = ThreadsMax()});
+      const RepairResult result = RepairCopies(fs_, directories);
       RETURN_IF_ERROR(WithRemedy(result.unrepairable));
       for (size_t i = 0; i < current_.size(); ++i) {
         states_[current_[i]].problem.Update(result.copies[i]);

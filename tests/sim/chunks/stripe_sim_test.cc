@@ -96,28 +96,18 @@ class StripeSimTest : public ::testing::Test {
   }
 
   static void RunUnderFaults(uint64_t seeds, bool real_logs, size_t groups, bool bundles = false) {
-    uint64_t first = 0;
-    uint64_t last = 0;
-    std::tie(first, last) = StripeSeeds(seeds);
+    const auto [first, last] = StripeSeeds(seeds);
     Totals total;
     ASSERT_NO_FATAL_FAILURE(RunSeeds(first, last, real_logs, groups, bundles, total));
-    const auto of_stripes = {"stripes written", "conversions under faults", "rebuilds"};
-    const auto of_bundles = {"bundles formed", "bundles dissolved", "pieces rebuilt"};
-    const auto lacking = [&]() -> std::string {
-      if (last - first + 1 < seeds) return "";  // a single run may lack any of these
-      for (const char* kind : bundles ? of_bundles : of_stripes) {
-        if (total[kind] == 0) return kind;
-      }
-      return total["shards migrated"] < (groups - 1) * seeds ? "shards migrated" : "";
-    };
-    // Any change of the product changes what happens with a seed.
-    for (int more = 0; more < 3 && !lacking().empty(); ++more) {
-      ++last;
-      ASSERT_NO_FATAL_FAILURE(RunSeeds(last, last, real_logs, groups, bundles, total));
-    }
     std::cout << "seeds " << first << ".." << last << ":\n";
     for (const auto& [kind, count] : total) std::cout << "  " << count << " x " << kind << "\n";
-    EXPECT_EQ(lacking(), "");
+    if (last - first + 1 < seeds) return;  // a single run may lack any of these
+    const auto of_stripes = {"stripes written", "conversions under faults", "rebuilds"};
+    const auto of_bundles = {"bundles formed", "bundles dissolved", "pieces rebuilt"};
+    for (const char* kind : bundles ? of_bundles : of_stripes) {
+      EXPECT_GT(total[kind], 0u) << kind;
+    }
+    EXPECT_GE(total["shards migrated"], (groups - 1) * seeds);
   }
 
   // Leaves the cluster at rest, with at least two stripes or bundles of this profile.
