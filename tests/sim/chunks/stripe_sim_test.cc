@@ -172,7 +172,7 @@ TEST_F(StripeSimTest, KeepsItsPromisesWithBundles) {
 }
 
 TEST_F(StripeSimTest, KeepsItsPromisesWithBundlesWhileShardsMigrate) {
-  RunUnderFaults(/*seeds=*/Scaled(1, 10), /*real_logs=*/true, /*groups=*/2, /*bundles=*/true);
+  RunUnderFaults(/*seeds=*/Scaled(2, 10), /*real_logs=*/true, /*groups=*/2, /*bundles=*/true);
 }
 
 // Two disks are replaced at once. Then a drain leaves too few disks, so it must shorten the bundles.
