@@ -15,6 +15,7 @@
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/files/device_id.h"
+#include "common/env/memory_budget.h"
 #include "common/env/stop_executor.h"
 #include "common/metrics/source.h"
 #include "common/rpc/bulk/bulk_channel.h"
@@ -158,6 +159,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   store.packing.seed = MakeSeed();
   store.packing.clock = &RealClock();
   store.keeps_index = true;
+  static UnreadWrites of_all_disks(ProcessMemoryBudget().usable_bytes / 16);
+  store.unread_writes = &of_all_disks;
   store.on_news = [raw = server.get()] {
     if (!raw->news_posted_.exchange(true)) {
       raw->gate_->Post([raw] {

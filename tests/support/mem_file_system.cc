@@ -125,6 +125,7 @@ class MemFileSystem::MemFile final : public File {
   }
 
   void DropCached() override {
+    ++fs_->cache_drops_;
     absl::MutexLock lock(&fs_->mu_);
     if (node_->pending.empty()) {
       node_->content = node_->durable_content;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -63,6 +64,7 @@ class MemFileSystem final : public FileSystem {
   // Mutating operations so far (writes, syncs, truncations, allocations, creations, renames,
   // removals, folder creations and syncs): the crash points of a run.
   uint64_t operations() const;
+  uint64_t cache_drops() const { return cache_drops_; }
 
   // The `n`-th mutating operation from now (1 = the next) and all later ones fail with DATA_LOSS
   // and change nothing, until Crash(). Crash point enumeration: for n = 1, 2, ...: run, Crash,
@@ -148,6 +150,7 @@ class MemFileSystem final : public FileSystem {
   Names durable_names_ ABSL_GUARDED_BY(mu_);  // as after a crash, without the pending changes
   std::vector<Change> pending_ ABSL_GUARDED_BY(mu_);
   std::set<std::string> locks_ ABSL_GUARDED_BY(mu_);
+  std::atomic<uint64_t> cache_drops_ = 0;
   uint64_t operations_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t generation_ ABSL_GUARDED_BY(mu_) = 0;  // grows at every crash; older handles are dead
   std::optional<uint64_t> fail_at_ ABSL_GUARDED_BY(mu_);

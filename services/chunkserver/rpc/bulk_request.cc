@@ -16,7 +16,6 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/chunkserver/rpc/assembled_read.h"
-#include "services/chunkserver/store/unread_writes.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -156,7 +155,7 @@ class BulkRequest {
     const auto slot = SlotForWrite(std::max<uint64_t>(header.length_hint_bytes(), 1));
     ASSIGN_OR_RETURN(writer_, served->store->StartWrite(ChunkHandle(header.handle()),
                                                         header.length_hint_bytes()));
-    if (frame_.rarely_read() || !UnreadWrites::OfProcess().Admit(hint)) writer_->KeepOutOfCache();
+    if (frame_.rarely_read()) writer_->KeepOutOfCache();
     return needs_slots_ ? writer_->StopPacking() : absl::OkStatus();
   }
 

@@ -18,7 +18,6 @@
 #include "services/chunkserver/rpc/bulk_request.h"
 #include "services/chunkserver/rpc/read_stream.h"
 #include "services/chunkserver/rpc/write_stream.h"
-#include "services/chunkserver/store/unread_writes.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -63,14 +62,14 @@ absl::StatusOr<CopyOrder> OrderOf(const v1::CopyChunkRequest& request) {
 
 absl::Status StoreFromMemory(ChunkStore& store, const ChunkInMemory& chunk) {
   const absl::string_view data(chunk.data.get(), chunk.length_bytes);
-  const bool uncached = chunk.rarely_read || !UnreadWrites::OfProcess().Admit(data.size());
   if (!data.empty() && data.size() <= store.packed_bytes_max()) {  // a writer would copy it
-    RETURN_IF_ERROR(store.WritePacked({{chunk.handle, data, chunk.crc32c}}).front());
-    if (uncached) store.DropPackedFromCache(chunk.handle);
-    return absl::OkStatus();
+    return store
+        .WritePacked(
+            {{chunk.handle, data, chunk.crc32c, /*uses_reserve=*/false, chunk.rarely_read}})
+        .front();
   }
   ASSIGN_OR_RETURN(const auto writer, store.StartWrite(chunk.handle, chunk.length_bytes));
-  if (uncached) writer->KeepOutOfCache();
+  if (chunk.rarely_read) writer->KeepOutOfCache();
   ASSIGN_OR_RETURN(const VerifiedBlocks blocks, VerifiedBlocks::Verify({data}, chunk.blocks));
   RETURN_IF_ERROR(writer->Append(blocks));
   return writer->FinishNew(chunk.length_bytes, chunk.crc32c);

@@ -30,6 +30,7 @@
 #include "services/chunkserver/store/chunk_writer.h"
 #include "services/chunkserver/store/file_commits.h"
 #include "services/chunkserver/store/store_counters.h"
+#include "services/chunkserver/store/unread_writes.h"
 
 namespace ballast::chunkserver {
 
@@ -77,7 +78,8 @@ struct ChunkStoreOptions {
   // Called after every change that reports tell of, with the store locked: it may only post.
   std::function<void()> on_news;
   PackingOptions packing = {};
-  bool keeps_index = false;  // on the disk (store/stored_index.h)
+  bool keeps_index = false;               // on the disk (store/stored_index.h)
+  UnreadWrites* unread_writes = nullptr;  // null: no limit; outlives the store
 };
 
 // An open chunk file and its header. Stays readable after the chunk's deletion, unless it is packed.
@@ -186,6 +188,7 @@ class ChunkStore {
     absl::string_view data;
     Crc32c crc32c;
     bool uses_reserve = false;
+    bool rarely_read = false;  // as ChunkWriter::KeepOutOfCache
   };
   std::vector<absl::Status> WritePacked(absl::Span<const SmallChunk> chunks);
   uint64_t packed_bytes_max() const { return options_.packing.chunk_bytes_max; }
@@ -337,6 +340,9 @@ class ChunkStore {
   friend class StoredIndex;
 
   // What the writer needs: see ChunkWriter.
+  bool AdmitToCache(uint64_t length_bytes) const {
+    return options_.unread_writes == nullptr || options_.unread_writes->Admit(length_bytes);
+  }
   enum class Backing { kDisk, kReserve, kNone };  // whether the disk must have the bytes free, too
   absl::Status Reserve(uint64_t more_bytes, Backing backing);
   StoreUsage UsageLocked(const std::optional<SpaceInfo>& space) const

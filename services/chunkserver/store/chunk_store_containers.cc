@@ -354,6 +354,9 @@ std::vector<absl::Status> ChunkStore::WritePacked(absl::Span<const SmallChunk> c
             {.length_bytes = static_cast<uint32_t>(record.data.size()), .crc32c = record.crc32c},
             writer->reserved_bytes_, *record.place);
     writer->committed_ = true;
+    if (chunks[index].rarely_read || !AdmitToCache(record.data.size())) {
+      DropPackedFromCache(record.handle);
+    }
   }
   return outcomes;
 }

@@ -12,7 +12,6 @@
 #include "common/types/chunks/blocks.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_set.h"
-#include "services/chunkserver/store/unread_writes.h"
 
 namespace ballast::chunkserver {
 
@@ -275,7 +274,9 @@ std::optional<ToldLists> ChunkStore::AllTold(ReporterId id) {
 void ChunkStore::CountRead(ChunkHandle handle) {
   absl::MutexLock lock(&mu_);
   ++counters_.reads;
-  if (const auto facts = index_.Find(handle)) UnreadWrites::OfProcess().OnRead(facts->length_bytes);
+  if (UnreadWrites* const unread = options_.unread_writes; unread != nullptr && unread->any()) {
+    if (const auto facts = index_.Find(handle)) unread->OnRead(facts->length_bytes);
+  }
   for (auto& [id, builder] : reporters_) {
     builder.OnRead(handle);
   }

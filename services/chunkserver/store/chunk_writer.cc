@@ -239,6 +239,7 @@ absl::Status ChunkWriter::Complete(uint64_t length_bytes, Crc32c crc32c) {
                      "the checksum of the whole chunk does not fit its blocks'");
   }
   crc32c_ = crc32c;
+  uncached_ = uncached_ || !store_.AdmitToCache(length_);
   if (packing_) {
     blocks_ = std::move(header.blocks);
     prepared_ = true;

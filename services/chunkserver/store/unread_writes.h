@@ -5,8 +5,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "common/base/byte_units.h"
-#include "common/env/memory_budget.h"
+#include "common/types/limits.h"
 
 namespace ballast::chunkserver {
 
@@ -18,15 +17,11 @@ class UnreadWrites {
  public:
   explicit UnreadWrites(uint64_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // That of all disks of the process.
-  static UnreadWrites& OfProcess() {
-    static UnreadWrites unread(ProcessMemoryBudget().usable_bytes / 16);
-    return unread;
-  }
+  bool any() const { return bytes_ > 0; }
 
-  // Counts a new chunk, if it is to stay in the cache.
+  // Counts a new chunk, if it is to stay in the cache. Small ones do, because bundling reads them soon.
   bool Admit(uint64_t length_bytes) {
-    if (length_bytes < kCountedBytesMin) return true;
+    if (length_bytes < kCodedChunkBytesMin) return true;
     for (uint64_t before = bytes_; before < bytes_max_;) {
       if (bytes_.compare_exchange_weak(before, before + length_bytes)) return true;
     }
@@ -35,16 +30,13 @@ class UnreadWrites {
 
   // Of a chunk with this length, wholly or in part.
   void OnRead(uint64_t length_bytes) {
-    if (length_bytes < kCountedBytesMin) return;
+    if (length_bytes < kCodedChunkBytesMin) return;
     uint64_t before = bytes_;
     while (!bytes_.compare_exchange_weak(before, before - std::min(before, length_bytes))) {
     }
   }
 
  private:
-  // Smaller chunks are read within seconds, to bundle them.
-  static constexpr uint64_t kCountedBytesMin = MiB(1);
-
   const uint64_t bytes_max_;
   std::atomic<uint64_t> bytes_ = 0;
 };
