@@ -31,7 +31,6 @@
 #include "catalog/records/records.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/env/clock.h"
 #include "common/env/memory_budget.h"
 #include "common/env/semaphore.h"
 #include "common/types/objects/key.h"
@@ -260,7 +259,6 @@ absl::StatusOr<uint64_t> Buckets::Count() {
 // A bucket with a summary is not read. It then has only its name, owner, creation time and `access`.
 absl::Status Buckets::ScanRecords(const client::ListOptions& range, Visitor visit) {
   const uint64_t epoch = epoch_;
-  const SteadyTime begin = RealClock().SteadyNow();
   std::deque<BucketSummary> summaries;  // not visited yet
   size_t count = 0;
   // Only a record that is read can end the scan, so each page has one.
@@ -268,9 +266,7 @@ absl::Status Buckets::ScanRecords(const client::ListOptions& range, Visitor visi
     std::optional<BucketSummary> summary = SummaryOf(object);
     if (!summary.has_value() || ++count % std::clamp<size_t>(range.limit, 1, kListPageMax) == 0)
       return true;
-    // Whoever is shown a bucket may use it at once.
-    const auto known = known_.Find(summary->name, begin);
-    if (known.has_value() && known->generation < object.generation()) known_.Forget(summary->name);
+    LearnGeneration(summary->name, object.generation());
     if (CheckBucketName(summary->name).ok()) summaries.push_back(*std::move(summary));
     return false;
   };

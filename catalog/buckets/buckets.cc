@@ -115,8 +115,14 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
   return bucket;
 }
 
+std::optional<Bucket> Buckets::LearnGeneration(const std::string& name, uint64_t generation) {
+  std::optional<Bucket> known = known_.Find(name, RealClock().SteadyNow());
+  if (known.has_value() && known->generation < generation) known_.Forget(name);
+  return known;
+}
+
 void Buckets::ParseSettings(Bucket& bucket) {
-  const auto known = known_.Find(bucket.name, RealClock().SteadyNow());
+  const std::optional<Bucket> known = LearnGeneration(bucket.name, bucket.generation);
   bucket.rules =
       known.has_value() && known->lifecycle == bucket.lifecycle
           ? known->rules
@@ -124,7 +130,6 @@ void Buckets::ParseSettings(Bucket& bucket) {
   bucket.access = known.has_value() && known->generation == bucket.generation
                       ? known->access
                       : std::make_shared<iam::BucketAccess>(ParseAccess(bucket));
-  if (known.has_value() && known->generation < bucket.generation) known_.Forget(bucket.name);
 }
 
 absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -116,6 +117,8 @@ class Buckets {
   // Aborts the uploads of a deleted bucket, then removes its record.
   absl::Status Purge(const Bucket& deleted);
   void LearnEpoch(uint64_t epoch);
+  // The cached record, which is forgotten if it is older. Whoever is shown a bucket may thus use it at once.
+  std::optional<Bucket> LearnGeneration(const std::string& name, uint64_t generation);
 
   std::atomic<uint64_t> epoch_{0};  // the highest write epoch seen
   client::Client& client_;
