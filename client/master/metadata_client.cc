@@ -3,13 +3,13 @@
 
 #include <algorithm>
 #include <map>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/master/writer_scope.h"
 #include "client/outcome.h"
 #include "common/base/status_macros.h"
+#include "common/env/optional_thread.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -330,22 +330,14 @@ absl::Status MetadataClient::RunMoveRound(MoveState& state, absl::Duration call_
     }
   }
   std::vector<absl::Status> statuses(by_group.size());
-  std::vector<std::thread> threads;
-  size_t next = 0;
-  for (const auto& entry : by_group) {
-    // Each thread has items and a status of its own.
-    threads.emplace_back(
-        [&, indexes = &entry.second, group = entry.first, status = &statuses[next++]] {
-          for (size_t begin = 0; begin < indexes->size(); begin += kMovesPerCallMax) {
-            const size_t end = std::min(begin + kMovesPerCallMax, indexes->size());
-            status->Update(CallMoves(state, {indexes->begin() + begin, indexes->begin() + end},
-                                     group, CallContext{call_timeout, control.cancel}));
-          }
-        });
-  }
-  for (std::thread& thread : threads) {
-    thread.join();
-  }
+  RunInParallel(by_group.size(), [&](size_t i) {
+    const auto& [group, indexes] = *std::next(by_group.begin(), static_cast<std::ptrdiff_t>(i));
+    for (size_t begin = 0; begin < indexes.size(); begin += kMovesPerCallMax) {
+      const size_t end = std::min(begin + kMovesPerCallMax, indexes.size());
+      statuses[i].Update(CallMoves(state, {indexes.begin() + begin, indexes.begin() + end}, group,
+                                   CallContext{call_timeout, control.cancel}));
+    }
+  });
   for (const absl::Status& status : statuses) {
     worst.Update(status);
   }

@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -17,6 +16,7 @@
 #include "client/object/object_lister.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/env/optional_thread.h"
 #include "common/types/error.h"
 #include "programs/ballast/objects/object_path.h"
 #include "programs/ballast/output/json_output.h"
@@ -84,14 +84,7 @@ absl::Status TransferAll(Command& command, const std::vector<FileAndKey>& files,
       }
       return std::pair(done, bytes_total);
     });
-    std::vector<std::thread> threads;
-    threads.reserve(count);
-    for (Progress& progress : under_way) {
-      threads.emplace_back(work, &progress);
-    }
-    for (std::thread& thread : threads) {
-      thread.join();
-    }
+    RunInParallel(count, [&](size_t i) { work(&under_way[i]); });
   }
   if (command.cancel.cancelled()) {
     return absl::CancelledError(
