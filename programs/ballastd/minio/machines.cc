@@ -185,7 +185,7 @@ constexpr size_t kPieceBytesMax = MiB(1);
 constexpr size_t kPieceOverheadBytes = 64;
 constexpr uint64_t kReadBytesPerCallMax = GiB(4);
 // Several threads keep hard disks busy. One for each step would cost more than steps that are cached.
-constexpr size_t kStepsPerThread = 8;
+constexpr size_t kStepsPerThread = 4;
 
 // Such steps are short, and may run in any order.
 bool ReadsMetadata(const FileStep& step) {
@@ -458,13 +458,14 @@ std::vector<FileResult> RemoteDisks::Call(const std::vector<FileStep>& steps) {
   std::vector<FileResult> results(steps.size());
   std::set<size_t> open;
   for (size_t i = 0; i < steps.size(); ++i) open.insert(open.end(), i);
+  size_t steps_max = kStepsPerCallMax;
   while (!open.empty()) {
     std::map<std::string, FileCall> calls;
     for (const size_t index : open) {
       const FileStep& step = steps[index];
       const std::string host = step.path.substr(0, step.path.find('/'));
       FileCall& call = calls[host];
-      if (call.indexes.size() == kStepsPerCallMax) continue;
+      if (call.indexes.size() == steps_max) continue;
       call.indexes.push_back(index);
       v1::AccessMinioRequest::Step& sent = *call.request.add_steps();
       sent.set_kind(step.kind);
@@ -480,7 +481,11 @@ std::vector<FileResult> RemoteDisks::Call(const std::vector<FileStep>& steps) {
     absl::Status outage;
     for (auto& [host, call] : calls) {
       auto received = ReceiveResults(host, call);
-      if (!received.ok()) outage = NoteOutage(host, received.status());
+      if (absl::IsResourceExhausted(received.status()) && call.indexes.size() > 1) {
+        steps_max = call.indexes.size() / 2;  // together they read too much
+      } else if (!received.ok()) {
+        outage = NoteOutage(host, received.status());
+      }
       for (size_t i = 0; received.ok() && i < received->size(); ++i) {
         results[call.indexes[i]] = std::move((*received)[i]);
         open.erase(call.indexes[i]);
