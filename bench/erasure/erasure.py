@@ -14,8 +14,8 @@ Layouts:
               Needs root, FUSE and loop devices.
 
 Rows:
-  64MiB, 4MiB, 256KiB          PUT, GET and disk use, on 4, 8 and 32 connections.
-  64MiB-single, 256KiB-single  One connection.
+  64MiB, 4MiB, 256KiB          PUT, GET and disk use, on 4, 8 and 32 connections. 256KiB needs cluster or hard-disks.
+  64MiB-single, 256KiB-single  One connection. one-disk has neither, and only hard-disks has the second.
   text, text-single            six-disks: as 64MiB and 64MiB-single with source code, which Ballast compresses.
   10GiB     one-disk: as 64MiB with ten times the data. Most GETs then come from the disk.
   multipart six-disks: uploads of 8 parts of 8 MiB, which are sent at once.

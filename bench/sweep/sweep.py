@@ -131,7 +131,7 @@ def main() -> int:
     if reason := enter_namespaces():
         sys.exit(f"this benchmark needs network namespaces: {reason}")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
-    print("A speed ratio above 1 means that Ballast is faster. MinIO has no figure where it lacks a like operation.")
+    print("A speed ratio above 1 means that Ballast is faster. MinIO has no figure where no step is like Ballast's.")
     if arguments.quick:
         print("--quick only checks that each step runs. Its figures are single cold requests.")
     groups = {name: [row for row in GROUPS[name] if re.search(arguments.rows, row.name)] for name in arguments.only}
