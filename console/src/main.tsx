@@ -13,7 +13,7 @@ import { Notifications } from "@mantine/notifications";
 import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
 import { setNonce } from "get-nonce";
 import { createRoot } from "react-dom/client";
-import { HashRouter } from "react-router-dom";
+import { HashRouter } from "react-router";
 import { prefetchListing } from "./buckets/browse/pageQuery";
 import { App } from "./shell/App";
 import { resumedSession } from "./shell/resume";
@@ -39,7 +39,8 @@ resumedSession.then((session) =>
       getStyleNonce={() => nonce}
     >
       <QueryClientProvider client={queries}>
-        <HashRouter>
+        {/* In a transition, a field whose text is in the address would lose keystrokes. */}
+        <HashRouter useTransitions={false}>
           <Notifications />
           <App resumed={session} />
         </HashRouter>

@@ -10,6 +10,7 @@ import { rootKey } from "./support/store";
 type Settings = Record<string, string>;
 
 const press = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
+const combobox = (page: Page, name: string) => page.getByRole("combobox", { name, exact: true });
 const field = (page: Page, name: string) => page.getByRole("textbox", { name, exact: true });
 const rowOf = (page: Page, name: string) => page.getByRole("row").filter({ hasText: name });
 
@@ -59,9 +60,9 @@ test("a directory is added, and its user logs in and creates a key @full", async
 
   await press(page, "Attach policies");
   await fill(page, { "Distinguished name": group });
-  await field(page, "Policies").fill("readwrite");
+  await combobox(page, "Policies").fill("readwrite");
   await page.getByRole("option", { name: "readwrite" }).click();
-  await field(page, "Policies").blur();
+  await combobox(page, "Policies").blur();
   await submit(page, "Attach");
   await expect(rowOf(page, group)).toContainText("readwrite");
 
@@ -131,7 +132,7 @@ test("Vault encrypts a bucket, and is then not removed by accident @full", async
   await open("/buckets/sealed/settings", { store });
   const panel = page.getByRole("region", { name: "Encryption" });
   await page.getByLabel("Encrypt new objects").selectOption("aws:kms");
-  await field(page, "Named key").click();
+  await combobox(page, "Named key").click();
   await page.getByRole("option", { name: "payroll" }).click();
   await press(page, "Save encryption");
   await expect(panel).toContainText("Saved");

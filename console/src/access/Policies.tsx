@@ -3,7 +3,7 @@
 import { Box, Button, Grid, NavLink, Paper, Text } from "@mantine/core";
 import { IconBucket, IconFileCertificate, IconPlus, IconUser } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { Link, useNavigate, useSearchParams } from "react-router-dom";
+import { Link, useNavigate, useSearchParams } from "react-router";
 import { ApiError, callAdmin, saveAdmin, useSession } from "../api";
 import type { GetPolicyResponse } from "../api/admin_types";
 import { BucketPolicy } from "../buckets/settings/BucketPolicy";

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Anchor } from "@mantine/core";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 
 export type PolicyKind = "policy" | "user" | "bucket";
 

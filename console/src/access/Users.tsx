@@ -2,7 +2,7 @@
 
 import { Anchor, Avatar, Badge, Button, Group, Menu, Table, Text } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { callAdmin, saveAdmin, useSession } from "../api";
 import type { User } from "../api/admin_types";
 import { confirm, ErrorAlert, formatCount, Panel } from "../ui";

@@ -2,7 +2,7 @@
 
 import { Tabs, useMatches } from "@mantine/core";
 import { IconFileCertificate, IconKey, IconShieldQuestion, IconUsers, IconUsersGroup } from "@tabler/icons-react";
-import { Navigate, useNavigate, useParams } from "react-router-dom";
+import { Navigate, useNavigate, useParams } from "react-router";
 import { PageHeader } from "../ui";
 import { Explainer } from "./Explainer";
 import { Keys } from "./Keys";

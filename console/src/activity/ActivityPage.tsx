@@ -4,7 +4,7 @@ import "./activity.css";
 
 import { Tabs } from "@mantine/core";
 import { IconArrowsExchange, IconFileText } from "@tabler/icons-react";
-import { Navigate, useNavigate, useParams } from "react-router-dom";
+import { Navigate, useNavigate, useParams } from "react-router";
 import { useSession } from "../api";
 import { PageHeader } from "../ui";
 import { Log } from "./Log";

@@ -4,7 +4,7 @@ import { Badge, Button, Group, Paper, Table, Text, TextInput } from "@mantine/co
 import { IconBucket, IconHistory, IconPlus, IconSearch } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { Loaded } from "../access/forms/Loaded";
 import { useSession } from "../api";
 import type { Bucket as Usage } from "../api/admin_types";

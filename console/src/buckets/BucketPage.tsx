@@ -2,7 +2,7 @@
 
 import { Anchor, Group, Tabs, Text, useMatches } from "@mantine/core";
 import { IconFiles, IconRestore, IconSettings } from "@tabler/icons-react";
-import { Link, useNavigate, useParams, useSearchParams } from "react-router-dom";
+import { Link, useNavigate, useParams, useSearchParams } from "react-router";
 import { formatBytes, formatCount, PageHeader } from "../ui";
 import { Browser } from "./browse/Browser";
 import { ViewPage } from "./history/ViewPage";

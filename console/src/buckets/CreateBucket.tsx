@@ -3,7 +3,7 @@
 import { Checkbox, TextInput } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
-import { useNavigate } from "react-router-dom";
+import { useNavigate } from "react-router";
 import { DialogButtons } from "../access/forms/DialogButtons";
 import { Form } from "../access/forms/Form";
 import { NOTHING_EDITED } from "../api";

@@ -2,7 +2,7 @@
 
 import { Box, Button, Group, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { useNavigate } from "react-router-dom";
+import { useNavigate } from "react-router";
 import { Form } from "../access/forms/Form";
 import { useSession } from "../api";
 import { Panel } from "../ui";

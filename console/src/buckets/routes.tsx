@@ -2,7 +2,7 @@
 
 import "./buckets.css";
 
-import { Route, Routes } from "react-router-dom";
+import { Route, Routes } from "react-router";
 import { BucketList } from "./BucketList";
 import { BucketPage } from "./BucketPage";
 import { UploadPanel } from "./uploads/UploadPanel";

@@ -2,7 +2,7 @@
 
 import { Alert, Text } from "@mantine/core";
 import { IconAlertTriangleFilled } from "@tabler/icons-react";
-import { Link, useMatch } from "react-router-dom";
+import { Link, useMatch } from "react-router";
 import { type Health, healthOf, isImpaired, isUnanswered, noResponse } from "./health";
 import { useBackgroundStatus } from "./queries";
 import type { Status } from "./status";

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { useNavigate } from "react-router-dom";
+import { useNavigate } from "react-router";
 import type { CopyInfo } from "../api/admin_types";
 import type { Disk } from "../cluster/disks";
 import type { Machine } from "../cluster/machines";

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Button, Drawer, Stack } from "@mantine/core";
-import { useModals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
 import { IconPlus, IconScale } from "@tabler/icons-react";
 import { useState } from "react";
-import { useNavigate, useParams } from "react-router-dom";
+import { useNavigate, useParams } from "react-router";
 import { useIsStore } from "../access/queries";
 import { callAdmin, useSession } from "../api";
 import type { Machine } from "../cluster/machines";
@@ -14,7 +13,7 @@ import { Pending } from "../cluster/Pending";
 import { useClusterChange } from "../cluster/queries";
 import { Tasks } from "../cluster/Tasks";
 import { useCluster } from "../cluster/useCluster";
-import { formatCount, notifyError, PageHeader, Panel } from "../ui";
+import { formatCount, notifyError, PageHeader, Panel, useDialogOpen } from "../ui";
 import { DiskDetails } from "./DiskDetails";
 import { InviteDialog } from "./InviteDialog";
 import { MachineList } from "./MachineList";
@@ -43,7 +42,7 @@ export function DisksPage() {
   const { id } = useParams();
   const [inviting, setInviting] = useState(false);
   const [removal, setRemoval] = useState<Removal>();
-  const dialogOpen = useModals().modals.length > 0;
+  const dialogOpen = useDialogOpen(Boolean(removal));
   const selected = cluster?.disks.find((disk) => disk.id === id);
   // Only a ballastd can be joined; the separate programs are added by starting them.
   const invitable = cluster?.status.members.some((member) => member.status?.node_storage);
@@ -90,7 +89,7 @@ export function DisksPage() {
         opened={Boolean(selected)}
         onClose={() => navigate("/disks")}
         title={selected?.name}
-        closeOnEscape={!removal && !dialogOpen}
+        closeOnEscape={!dialogOpen}
       >
         {cluster && selected && (
           <DiskDetails

@@ -2,7 +2,7 @@
 
 import { ActionIcon, Badge, Group, Paper, Text, Title } from "@mantine/core";
 import { IconDatabase, IconServer, IconTrash } from "@tabler/icons-react";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { capacityOf, conditions, type Disk } from "../cluster/disks";
 import type { Machine } from "../cluster/machines";
 import { formatBytes } from "../ui";

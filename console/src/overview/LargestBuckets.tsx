@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Anchor, Group, Skeleton, Stack, Text } from "@mantine/core";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { bucketPath } from "../buckets/paths";
 import { useLiveCall } from "../cluster/queries";
 import { ErrorAlert, formatBytes, formatCount, Panel } from "../ui";

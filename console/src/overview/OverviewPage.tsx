@@ -3,7 +3,7 @@
 import "./overview.css";
 
 import { Anchor, Stack } from "@mantine/core";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { useSession } from "../api";
 import { isUnanswered } from "../cluster/health";
 import { Pending } from "../cluster/Pending";

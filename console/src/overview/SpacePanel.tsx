@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Anchor, Divider, Group, SimpleGrid, Text } from "@mantine/core";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { maintenanceOf, type Status } from "../cluster/status";
 import { formatBytes, formatCount, Panel } from "../ui";
 import { Facts } from "../ui/Facts";

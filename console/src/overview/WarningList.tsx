@@ -2,7 +2,7 @@
 
 import { Anchor, Code, Group, Text } from "@mantine/core";
 import { IconAlertOctagonFilled, IconAlertTriangleFilled, IconInfoCircle } from "@tabler/icons-react";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { Panel } from "../ui";
 import { ShortList } from "../ui/ShortList";
 import type { Warning } from "./warnings";

@@ -5,7 +5,7 @@ import "./shell.css";
 import { Burger } from "@mantine/core";
 import { useDisclosure, useDocumentTitle } from "@mantine/hooks";
 import { useRef } from "react";
-import { Navigate, Route, Routes, useLocation } from "react-router-dom";
+import { Navigate, Route, Routes, useLocation } from "react-router";
 import { useSession } from "../api";
 import { HealthAlerts } from "../cluster/HealthAlerts";
 import { PageBoundary } from "./PageBoundary";

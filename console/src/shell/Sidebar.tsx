@@ -2,7 +2,7 @@
 
 import { useComputedColorScheme, useMantineColorScheme } from "@mantine/core";
 import { IconLogout, IconMoon, IconSun } from "@tabler/icons-react";
-import { NavLink } from "react-router-dom";
+import { NavLink } from "react-router";
 import { useSession } from "../api";
 import { pagesFor } from "./pages";
 

@@ -15,4 +15,5 @@ export {
 } from "./format";
 export { PageHeader } from "./PageHeader";
 export { Panel } from "./Panel";
+export { useDialogOpen } from "./useDialogOpen";
 export { useEdit } from "./useEdit";

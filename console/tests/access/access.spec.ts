@@ -83,7 +83,7 @@ test("a user's policy is validated and saved, and the explainer names its statem
 
   await page.getByRole("tab", { name: "Explain" }).click();
   await page.getByLabel("Caller").selectOption("paul");
-  await page.getByRole("textbox", { name: "Operation or action" }).fill("s3:ListBucket");
+  await page.getByRole("combobox", { name: "Operation or action" }).fill("s3:ListBucket");
   await page.getByLabel("Resource").fill("home");
   await button(page, "Explain").click();
   await expect(panel(page, "Decision")).toContainText("Denied");

@@ -33,6 +33,10 @@ async function pick(field: Locator, name: string) {
   await field.page().getByRole("option", { name, exact: true }).click();
 }
 
+function combobox(page: Page, name: string): Locator {
+  return page.getByRole("combobox", { name, exact: true });
+}
+
 function textbox(scope: Page | Locator, name: string): Locator {
   return scope.getByRole("textbox", { name, exact: true });
 }
@@ -43,7 +47,7 @@ test("a named policy reaches a user through a group, until either is disabled", 
   const explain = async () => {
     await page.getByRole("tab", { name: "Explain" }).click();
     await page.getByLabel("Caller").selectOption("user gail");
-    await textbox(page, "Operation or action").fill("s3:ListBucket");
+    await combobox(page, "Operation or action").fill("s3:ListBucket");
     await page.getByLabel("Resource").fill("reports");
     await button(page, "Explain").click();
     return panel(page, "Decision");
@@ -67,12 +71,12 @@ test("a named policy reaches a user through a group, until either is disabled", 
 
   await page.getByRole("tab", { name: "Groups" }).click();
   await button(page, "Create group").click();
-  await pick(textbox(page, "Policies"), "<b>list</b>");
+  await pick(combobox(page, "Policies"), "<b>list</b>");
   await page.getByLabel("Group name").fill("auditors");
   await page.keyboard.press("Enter");
   const group = page.getByRole("row", { name: /^auditors/ });
   await button(group, "0 members").click();
-  await pick(textbox(page, "Add a member"), "gail");
+  await pick(combobox(page, "Add a member"), "gail");
   await expect(page.getByRole("list", { name: "members" })).toHaveText("gail");
   await button(page.getByRole("dialog"), "Close").click();
   await expect(await explain()).toContainText(/Allowed.*Policy<b>list<\/b>Through groupauditors/);
@@ -91,7 +95,7 @@ test("a named policy reaches a user through a group, until either is disabled", 
   await deletePolicy();
   await expect(page.getByRole("alert")).toContainText("attached");
   await button(page, "Detach from auditors").click();
-  await pick(textbox(page, "Attach to a user"), "gail");
+  await pick(combobox(page, "Attach to a user"), "gail");
   await expect(page.getByRole("list", { name: "users" })).toHaveText("gail");
   await expect(await explain()).toContainText("Allowed");
 
@@ -99,9 +103,9 @@ test("a named policy reaches a user through a group, until either is disabled", 
   const user = page.getByRole("row", { name: /^gail/ });
   await expect(user).toContainText(/<b>list<\/b>.*auditors/);
   await act(page, "gail", "Edit");
-  await textbox(page, "Groups").press("Backspace");
-  await textbox(page, "Policies").press("Backspace");
-  await pick(textbox(page, "Policies"), "readwrite");
+  await combobox(page, "Groups").press("Backspace");
+  await combobox(page, "Policies").press("Backspace");
+  await pick(combobox(page, "Policies"), "readwrite");
   await textbox(page, "Requests per second").fill("500");
   await page.getByLabel("Display name").press("Enter");
   await expect(user).toContainText("readwrite");
@@ -223,7 +227,7 @@ test("10,000 users are shown a page at a time, and found by a filter @full", asy
   await page.getByLabel("Filter names").fill("user-9999");
   await expect(page.getByRole("navigation", { name: "Policies" }).getByRole("link")).toHaveText(["user-9999"]);
   await page.getByRole("tab", { name: "Explain" }).click();
-  await pick(textbox(page, "Caller"), "user-9999");
-  await expect(textbox(page, "Caller")).toHaveValue("user-9999");
+  await pick(combobox(page, "Caller"), "user-9999");
+  await expect(combobox(page, "Caller")).toHaveValue("user-9999");
   await page.unrouteAll({ behavior: "ignoreErrors" });
 });

@@ -26,7 +26,7 @@ export const test = base.extend<{ startService: (kind: string) => Promise<Servic
         return exit;
       });
       const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-      const next = async () => JSON.parse((await lines.next()).value);
+      const next = async () => JSON.parse((await lines.next()).value ?? "");
       const absent = await next();
       info.skip(absent !== null, absent);
       return (...call) => {

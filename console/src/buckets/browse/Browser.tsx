@@ -3,7 +3,7 @@
 import { ActionIcon, Group } from "@mantine/core";
 import { IconRefresh } from "@tabler/icons-react";
 import { useQueryClient } from "@tanstack/react-query";
-import { useNavigate, useSearchParams } from "react-router-dom";
+import { useNavigate, useSearchParams } from "react-router";
 import { useSession } from "../../api";
 import { ObjectDrawer } from "../object/ObjectDrawer";
 import { bucketPath, directoryOf, type Place, placeOf } from "../paths";

@@ -2,7 +2,7 @@
 
 import { Anchor, Breadcrumbs } from "@mantine/core";
 import { IconChevronRight } from "@tabler/icons-react";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { Name } from "../Name";
 import { bucketPath } from "../paths";
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { type QueryClient, queryOptions } from "@tanstack/react-query";
-import { matchPath, parsePath } from "react-router-dom";
+import { matchPath, parsePath } from "react-router";
 import { listPage } from "../../s3/listing";
 import type { Query } from "../../s3/target";
 import { placeOf } from "../paths";

@@ -3,7 +3,7 @@
 import { Button, Group, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { useNavigate } from "react-router-dom";
+import { useNavigate } from "react-router";
 import { Form } from "../../access/forms/Form";
 import { useSession } from "../../api";
 import { ErrorAlert, localTime, Panel } from "../../ui";

@@ -3,7 +3,7 @@
 import { Anchor, Menu, Table, Text, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
-import { Link, useNavigate } from "react-router-dom";
+import { Link, useNavigate } from "react-router";
 import { DialogButtons } from "../../access/forms/DialogButtons";
 import { Form } from "../../access/forms/Form";
 import { RowMenu } from "../../access/forms/RowMenu";

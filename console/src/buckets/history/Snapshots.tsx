@@ -5,7 +5,7 @@ import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { DialogButtons } from "../../access/forms/DialogButtons";
 import { Form } from "../../access/forms/Form";
 import { Loaded } from "../../access/forms/Loaded";

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Anchor, Button, Drawer, Group, Stack, Tabs, Text } from "@mantine/core";
-import { useModals } from "@mantine/modals";
 import { IconDownload, IconLink, IconTrash } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
@@ -9,7 +8,7 @@ import { Loaded } from "../../access/forms/Loaded";
 import { ApiError, useSession } from "../../api";
 import { downloadObject, headObject } from "../../s3/objects";
 import type { ObjectRef } from "../../s3/target";
-import { notifyError } from "../../ui";
+import { notifyError, useDialogOpen } from "../../ui";
 import { openDelete } from "../DeleteDialog";
 import { useMoment } from "../history/views";
 import { Name } from "../Name";
@@ -29,7 +28,7 @@ interface Props {
 }
 
 export function ObjectDrawer({ object, ...events }: Omit<Props, "object"> & { object?: ObjectRef }) {
-  const dialogOpen = useModals().modals.length > 0;
+  const dialogOpen = useDialogOpen();
   return (
     <Drawer
       opened={object !== undefined}

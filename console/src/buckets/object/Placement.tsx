@@ -2,7 +2,7 @@
 
 import { Box, Group, Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { Loaded } from "../../access/forms/Loaded";
 import { callAdmin } from "../../api";
 import type { ChunkExplanation, ExplainResponse } from "../../api/admin_types";

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Button, Group, Text } from "@mantine/core";
-import { useNavigate } from "react-router-dom";
+import { useNavigate } from "react-router";
 import { deleteBucket } from "../../s3/buckets";
 import { confirm, ErrorAlert, Panel } from "../../ui";
 import { openDelete } from "../DeleteDialog";

@@ -3,7 +3,7 @@
 import { Anchor, Button, Center, Group, Loader, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { IconSearch, IconTrash } from "@tabler/icons-react";
-import { Link, useNavigate, useSearchParams } from "react-router-dom";
+import { Link, useNavigate, useSearchParams } from "react-router";
 import { useSession } from "../../api";
 import { ErrorAlert, formatBytes, formatCount, formatExactTime, formatShortTime, notifyError, Panel } from "../../ui";
 import { openDelete } from "../DeleteDialog";

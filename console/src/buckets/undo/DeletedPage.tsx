@@ -2,7 +2,7 @@
 
 import { Anchor, SimpleGrid, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "react-router-dom";
+import { Link } from "react-router";
 import { Loaded } from "../../access/forms/Loaded";
 import { Paged } from "../../access/forms/Paged";
 import { callAdmin, useSession } from "../../api";

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Button, Stack, Text } from "@mantine/core";
-import { Dropzone, type FileWithPath } from "@mantine/dropzone";
+import { Dropzone } from "@mantine/dropzone";
 import { notifications } from "@mantine/notifications";
 import { IconCloudUpload, IconFolderUp, IconUpload } from "@tabler/icons-react";
 import { type ChangeEvent, useRef } from "react";
@@ -10,7 +10,7 @@ import { Name } from "../Name";
 import { useUploads } from "./useUploads";
 
 // A chosen directory sets webkitRelativePath. A drop sets path, to "/directory/file" or "./file".
-function relativePath(file: FileWithPath): string {
+function relativePath(file: File & { path?: string }): string {
   return file.webkitRelativePath || file.path?.replace(/^\.?\//, "") || file.name;
 }
 
@@ -19,7 +19,7 @@ export function UploadControls({ bucket, directory }: { bucket: string; director
   const queue = useUploads();
   const fileInput = useRef<HTMLInputElement>(null);
   const directoryInput = useRef<HTMLInputElement>(null);
-  const upload = (files: FileWithPath[]) => {
+  const upload = (files: File[]) => {
     if (files.length === 0) notifications.show({ message: "There are no files to upload." });
     queue.add(files.map((file) => new Upload({ bucket, key: directory + relativePath(file) }, file)));
   };
