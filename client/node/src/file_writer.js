@@ -13,7 +13,7 @@ const UNSYNCED_BYTES_MIN = 8 << 20;
  * @param {Buffer} piece
  */
 async function writeAll(file, piece) {
-  for (let at = 0; at < piece.length; ) at += (await file.write(piece, at)).bytesWritten;
+  for (let at = 0; at < piece.length;) at += (await file.write(piece, at)).bytesWritten;
   release(piece);
 }
 

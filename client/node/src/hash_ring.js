@@ -59,7 +59,7 @@ class HashRing {
     const pointAt = (/** @type {number} */ index) =>
       /** @type {{position: bigint, server: string}} */ (this.#points[index % this.#points.length]);
     let index = 0;
-    for (let end = this.#points.length; index < end; ) {
+    for (let end = this.#points.length; index < end;) {
       const middle = (index + end) >>> 1;
       if (pointAt(middle).position < hash) index = middle + 1;
       else end = middle;

@@ -39,7 +39,7 @@ async function fileSource(file) {
   if (!status.isFile() || status.size === 0)
     return streamSource(file.createReadStream({ autoClose: false }), undefined);
   async function* pieces() {
-    for (let position = 0; position < status.size; ) {
+    for (let position = 0; position < status.size;) {
       const piece = Buffer.allocUnsafe(Math.min(PIECE_BYTES, status.size - position));
       const { bytesRead } = await file.read(piece, 0, piece.length, position);
       if (bytesRead === 0) return;
@@ -103,7 +103,7 @@ async function* rechunk(chunks) {
   for await (const chunk of chunks) {
     const bytes = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
     if (!(bytes instanceof Uint8Array)) throw invalidArgument("the stream must consist of bytes or strings");
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + PIECE_BYTES - filled);
       piece.set(part, filled);
       at += part.length;
