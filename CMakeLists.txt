@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # Ballast: a distributed object store that keeps itself level.
 # This file only sets the project up and adds the folders in layer order; targets live in them.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(ballast VERSION 1.1.0 LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
@@ -23,6 +23,7 @@ option(BALLAST_CHECKED_HEAP "Link the unit tests with the heap of AddressSanitiz
 set(BALLAST_SANITIZE "" CACHE STRING "Value for -fsanitize=, or empty")
 
 include(GNUInstallDirs)
+include(cmake/standard_library.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/targets.cmake)
 include(cmake/protobuf.cmake)

@@ -5,12 +5,15 @@
 #   ./dev image               takes them from build/release/bin on Debian 12, and compiles them in the image elsewhere
 #
 # Builds with Docker's classic builder and with BuildKit. Packages, and the source of C-Raft (cmake/raft.cmake), come
-# from the mirror that the base image names, at build time only; at run time nothing is fetched from anywhere.
+# from the mirror that the base image names and from conda-forge, at build time only; at run time nothing is fetched.
 # BASE must be a Debian 12, whose libraries docker/runtime_packages.txt lists.
 ARG BASE=debian:bookworm-slim
+# A Debian 12 with micromamba, with which ./dev installs GCC, CMake and Node. Empty: BASE, for ready-made programs.
+ARG BUILDER=mambaorg/micromamba:debian12-slim
 
-FROM ${BASE} AS build
-# "compile", or a folder of the build context that holds the programs ready-made.
+FROM ${BUILDER:-$BASE} AS build
+USER root
+# "compile", or a folder of the build context that holds the programs ready-made, in bin/ and lib/.
 ARG BINARIES=compile
 SHELL ["/bin/bash", "-euo", "pipefail", "-c"]
 WORKDIR /src
@@ -24,9 +27,10 @@ COPY . .
 RUN if [ "$BINARIES" = compile ]; then \
       . scripts/lib.sh; \
       ./dev build release $(programs); \
-      mkdir /programs; \
+      mkdir -p /programs/bin; \
+      cp -r build/release/lib /programs; \
       for program in $(programs); do \
-        strip -o "/programs/$program" "build/release/bin/$program"; \
+        strip -o "/programs/bin/$program" "build/release/bin/$program"; \
       done; \
     else \
       mv "$BINARIES" /programs; \
@@ -49,7 +53,7 @@ RUN apt-get update -q \
     && install -d -m 1777 /var/lib/ballast-host
 COPY docker/entrypoint.sh /usr/local/bin/ballast-entrypoint
 COPY docker/compat/ /usr/bin/
-COPY --from=build /programs/ /usr/local/bin/
+COPY --from=build /programs/ /usr/local/
 USER ballast
 WORKDIR /data
 VOLUME /data

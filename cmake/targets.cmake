@@ -20,10 +20,9 @@ else()
   # It takes the sources of a unity build for headers.
   target_compile_options(ballast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
 endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
-  # These also warn about the members that a designated initializer leaves out.
-  target_compile_options(ballast_flags INTERFACE -Wno-missing-field-initializers)
-endif()
+# This also warns about the members that a designated initializer leaves out.
+target_compile_options(ballast_flags INTERFACE -Wno-missing-field-initializers)
+target_compile_options(ballast_flags INTERFACE -Wno-cpp)  # Debian's Abseil includes <ciso646>
 if(absl_VERSION VERSION_GREATER_EQUAL 20240722)
   # What replaces the deprecated functions, such as MutexLock(Mutex&), is missing from the oldest supported Abseil.
   target_compile_options(ballast_flags INTERFACE -Wno-deprecated-declarations)

@@ -43,7 +43,7 @@ foreach(library IN LISTS libraries)
     target_link_libraries(ballast_client INTERFACE ${private})
   endif()
 endforeach()
-target_compile_features(ballast_client INTERFACE cxx_std_20)
+target_compile_features(ballast_client INTERFACE cxx_std_23)
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/ballast)

@@ -91,6 +91,7 @@ copy_licenses() {
   {
     echo "# Unmodified Debian packages of which this release contains parts. Their licenses are in licenses/."
     echo "# For the source code, run 'apt-get source SOURCE=VERSION' on Debian, or see https://snapshot.debian.org."
+    echo "# lib/ballast/libstdc++.so.6 is from GCC 16 (https://gcc.gnu.org), with the license of libstdc++6."
     echo "# PACKAGE SOURCE=VERSION"
     query_packages --show --showformat '${Package} ${source:Package}=${source:Version}\n' "${packages[@]}"
   } >"$documents/SOURCES.txt"

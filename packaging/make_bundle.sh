@@ -31,7 +31,9 @@ mv "$prefix/bin" "$private/programs"
 mapfile -t needed < <(needed_by "$private"/programs/*)
 closure=$(library_closure "$LOADER" "${GLIBC_PARTS[@]}" "${needed[@]}")
 mapfile -t libraries <<<"$closure"
-install -m 644 -t "$private" "${libraries[@]}"
+for library in "${libraries[@]}"; do
+  [ -e "$private/${library##*/}" ] || install -m 644 -t "$private" "$library" # the build's own C++ library stays
+done
 chmod 755 "$private/$LOADER"
 found=$(library_owners "${libraries[@]##*/}")
 mapfile -t packages <<<"$found"

@@ -34,7 +34,7 @@ make_root() {
   local root="$1" prefix="$scratch/prefix" needed found packages
   install_runtime "$prefix"
   rm -r "$prefix"/share/{bash-completion,man,doc/ballast/docs}
-  copy_licenses "$prefix"
+  copy_licenses "$prefix" libstdc++6
 
   mapfile -t needed < <(needed_by "$prefix"/bin/*)
   found=$(library_owners "${needed[@]}")

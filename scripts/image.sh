@@ -9,14 +9,15 @@ prebuilt_image() {
   local folder="$1" context program status=0
   shift
   context=$(mktemp -d)
-  mkdir "$context/prebuilt" "$context/console"
+  mkdir -p "$context/prebuilt/bin" "$context/console"
+  [ ! -d "$folder/../lib" ] || cp -r "$folder/../lib" "$context/prebuilt"
   cp console/{package.json,package-lock.json,.npmrc} "$context/console"
   cp -r Dockerfile dev docker scripts "$context"
   for program in $(programs); do
-    strip -o "$context/prebuilt/$program" "$folder/$program" || status=1
+    strip -o "$context/prebuilt/bin/$program" "$folder/$program" || status=1
   done
   [ "$status" = 0 ] &&
-    docker build --build-arg BINARIES=prebuilt --tag "$IMAGE" "$@" "$context" || status=1
+    docker build --build-arg BINARIES=prebuilt --build-arg BUILDER= --tag "$IMAGE" "$@" "$context" || status=1
   rm -rf "$context"
   [ "$status" = 0 ] || die "the image could not be built"
 }

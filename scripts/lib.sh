@@ -27,7 +27,7 @@ programs() {
 # install_node_modules [all]: the npm packages that build the console; with "all", also those that check it.
 install_node_modules() {
   local stamp=console/node_modules/.installed-lock.json omit=(--omit=dev)
-  command -v npm >/dev/null || install_packages scripts/packages/node.txt
+  command -v npm >/dev/null || install_toolchain
   if [ "${1:-}" = all ] || [ -d console/node_modules/typescript ]; then
     omit=(--include=dev)
     [ -d console/node_modules/typescript ] || rm -f "$stamp"
@@ -41,10 +41,10 @@ install_node_modules() {
 # install_toolchain [LIST...]: the compiler and the libraries, and these lists too.
 install_toolchain() {
   local lists=(scripts/packages/build.txt "$@")
-  command -v npm >/dev/null || lists+=(scripts/packages/node.txt)
   [ "$DEBIAN_VERSION" != 13 ] || lists+=(scripts/packages/debian13.txt)
   [ "$(uname -m)" != x86_64 ] || lists+=(scripts/packages/amd64.txt)
   install_packages "${lists[@]}"
+  install_current_tools
 }
 
 setup() {
@@ -66,7 +66,7 @@ configure() {
   fi
   say "configuring $preset"
   mkdir -p build
-  cmake "${arguments[@]}" --preset "$preset" "-DBALLAST_WERROR=${BALLAST_WERROR:-OFF}" "-DBALLAST_PYTHON=$PYTHON" \
+  BALLAST_GCC_DIRECTORY=$(gcc_directory "$preset") cmake "${arguments[@]}" --preset "$preset" "-DBALLAST_WERROR=${BALLAST_WERROR:-OFF}" "-DBALLAST_PYTHON=$PYTHON" \
     >"$log" 2>&1 || {
     cat "$log" >&2
     die "cmake failed"

@@ -21,28 +21,28 @@ other_architecture() {
 # gRPC's CMake package checks that its plugins exist, although those of this machine are run.
 sysroot_packages() {
   debian_packages scripts/packages/build.txt | grep -E -e '-dev$' -e '^protobuf-compiler'
-  echo "libstdc++-$(gcc -dumpversion)-dev"
+  echo "libstdc++-$(/usr/bin/gcc -dumpversion)-dev"
 }
 
 # sysroot_stamp SYSROOT: changes when this machine's counterpart of one of its packages is upgraded.
 # shellcheck disable=SC2016
 sysroot_stamp() {
   sysroot_packages
+  echo "GCC $GCC_VERSION"
   dpkg-query --admindir="$1/var/lib/dpkg" --show --showformat '${Package}\n' | xargs dpkg-query --show 2>/dev/null || true
 }
 
 # prepare_sysroot ARCHITECTURE
 prepare_sysroot() {
-  local sysroot="build/deps/sysroot-$1" packages
+  local sysroot="build/deps/sysroot-$1" packages platform=linux-64
   [ -f "$sysroot/stamp" ] && [ "$(cat "$sysroot/stamp")" = "$(sysroot_stamp "$sysroot")" ] && return
   say "unpacking Debian's libraries for $1"
   rm -rf "$sysroot" "build/$1" # upgraded headers may have older times, which ninja would not notice
   mapfile -t packages < <(sysroot_packages)
   packaging/unpack_debian.sh "$1" "$APT_CACHE" "$sysroot" "${packages[@]}"
-  # Clang names the C++ headers as lib/gcc/.../../include, and CMake removes the ".." although lib is a link. Without
-  # these names ninja misses the headers, and repeats the whole build each time.
-  mkdir "$sysroot/include"
-  ln -sr "$sysroot"/usr/include/{c++,*-linux-gnu} "$sysroot/include"
+  [ "$1" = amd64 ] || platform=linux-aarch64
+  conda_program >/dev/null || die "the C++ library for $1 comes from conda-forge, which needs micromamba, mamba or conda"
+  conda_install "$BALLAST_TOP/$sysroot/gcc" {libgcc,libstdcxx}"-devel_$platform=$GCC_VERSION"
   sysroot_stamp "$sysroot" >"$sysroot/stamp"
 }
 

@@ -39,7 +39,7 @@ unchecked_headers() {
 # Every header of ours compiles alone.
 check_headers() {
   [ -f build/release/build.ninja ] || build release
-  local flags=(-std=c++20 -fsyntax-only -Wall -Wextra -I. -isystem build/release/gen
+  local flags=(-std=c++23 -Wno-cpp -fsyntax-only -Wall -Wextra -I. -isystem build/release/gen
     -isystem build/release/raft/raft-*/include -x c++)
   unchecked_headers |
     xargs -0 -P "$(nproc)" -I{} sh -c 'g++ "$@" {} 2>&1 | grep -v "pragma once in main file" |

@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 # Where compilers, libraries and tools come from: Debian 12 and 13 have their own, and any other
-# machine takes them from conda-forge into build/deps/conda, without root. Sourced by lib.sh.
+# machine takes them from conda-forge into build/deps/conda, without root. Debian's GCC, CMake and Node are too old,
+# so there they are those on PATH, or else conda-forge's. Sourced by lib.sh.
+GCC_VERSION=16 CMAKE_VERSION=4.4 NODE_VERSION=26
+CURRENT_TOOLS="$BALLAST_TOP/build/deps/current"
 CONDA_ROOT="$BALLAST_TOP/build/deps/conda"
 DEBIAN_VERSION=$(
   # shellcheck source=/dev/null
@@ -35,7 +38,10 @@ choose_toolchain() {
 TOOLCHAIN="${BALLAST_TOOLCHAIN:-$(choose_toolchain)}"
 # shellcheck disable=SC2034 # PYTHON is for the other scripts
 case "$TOOLCHAIN" in
-  debian) PYTHON=/usr/bin/python3 ;; # the interpreter that Debian's modules are installed for
+  debian)
+    PYTHON=/usr/bin/python3 # the interpreter that Debian's modules are installed for
+    export PATH="$CURRENT_TOOLS/links:$PATH"
+    ;;
   conda)
     PYTHON="$CONDA_ROOT/bin/python3"
     export PATH="$CONDA_ROOT/bin:$PATH" CMAKE_PREFIX_PATH="$CONDA_ROOT" PKG_CONFIG_LIBDIR="$CONDA_ROOT/lib/pkgconfig:$CONDA_ROOT/share/pkgconfig"
@@ -76,15 +82,14 @@ conda_install() {
 }
 
 explain_conda() {
-  local lists=(scripts/packages/{build,node}.txt)
   cat <<TEXT
 ./dev takes the compiler and libraries for this machine from conda-forge, and needs micromamba, mamba or conda on PATH.
 Install one of them (no root is needed; see https://mamba.readthedocs.io), and run this command again.
 
-To use your distribution's packages instead, install its counterparts of these Debian packages, and run
-'cmake -B build && cmake --build build':
+To use your distribution's packages instead, install GCC $GCC_VERSION, CMake $CMAKE_VERSION, Node $NODE_VERSION and its counterparts of these
+Debian packages, and run 'cmake -B build && cmake --build build':
 
-$(debian_packages "${lists[@]}" | xargs | fold -s -w 116 | sed 's/^/  /')
+$(debian_packages scripts/packages/build.txt | xargs | fold -s -w 116 | sed 's/^/  /')
 TEXT
 }
 
@@ -98,6 +103,39 @@ install_conda_packages() {
   conda_install "$CONDA_ROOT" "sysroot_linux-$(uname -m | sed s/x86_64/64/)=2.28" "${missing[@]}" ||
     die "the packages could not be installed"
   printf '%s\n' "${missing[@]}" >>"$installed"
+}
+
+# is_at_least VERSION COMMAND...: whether the first version that the command prints is that one or a later one.
+is_at_least() {
+  local found
+  found=$("${@:2}" 2>/dev/null | grep -oEm 1 '[0-9]+(\.[0-9]+)*') && printf '%s\n' "$1" "$found" | sort -CV
+}
+
+# install_current PACKAGE PROGRAM...: only these programs get onto PATH, so that Debian's others stay in use.
+install_current() {
+  local package="$1"
+  shift
+  conda_program >/dev/null || die "this needs GCC $GCC_VERSION, CMake $CMAKE_VERSION and Node $NODE_VERSION, and \
+$1 is missing or older. Put it on PATH, or micromamba, mamba or conda, with which ./dev installs it."
+  say "installing from conda-forge: $package"
+  conda_install "$CURRENT_TOOLS/$1" "$package" || die "$package could not be installed"
+  mkdir -p "$CURRENT_TOOLS/links"
+  ln -sfr -t "$CURRENT_TOOLS/links" "${@/#/$CURRENT_TOOLS/$1/bin/}"
+  hash -r
+}
+
+install_current_tools() {
+  [ "$TOOLCHAIN" = debian ] || return 0
+  is_at_least "$GCC_VERSION" g++ -dumpversion || install_current "gxx=$GCC_VERSION" g++ gcc
+  is_at_least "$CMAKE_VERSION" cmake --version || install_current "cmake>=$CMAKE_VERSION" cmake ctest
+  is_at_least "$NODE_VERSION" node --version || install_current "nodejs=$NODE_VERSION" node npm npx
+}
+
+# gcc_directory PRESET: where clang finds the C++ library. That of a cross build is in its sysroot.
+gcc_directory() {
+  local library
+  library=$(compgen -G "build/deps/sysroot-$1/gcc/lib/gcc/*/*/libgcc.a") || library=$(g++ -print-libgcc-file-name)
+  dirname "$(readlink -f "$library")"
 }
 
 # install_packages LIST...: what is missing of these files of scripts/packages.

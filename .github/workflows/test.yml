@@ -41,4 +41,8 @@ jobs:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-debian${{ matrix.debian }}-${{ github.sha }}
           restore-keys: ccache-debian${{ matrix.debian }}-
+      - uses: mamba-org/setup-micromamba@v2 # for GCC, CMake and Node
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: .ci/run

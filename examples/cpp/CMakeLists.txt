@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # A project of its own that uses the installed client; see docs/start/install.md.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(ballast_example LANGUAGES CXX)
 
 find_package(Ballast 0.1 REQUIRED)

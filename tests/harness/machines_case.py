@@ -104,6 +104,8 @@ class MachinesCase(unittest.TestCase):
                 shutil.copyfile(BINARIES / program, directory / program)
                 (directory / program).chmod(0o755)
             directory.chmod(0o755)
+            if (BINARIES.parent / "lib").exists():
+                shutil.copytree(BINARIES.parent / "lib", "/run/lib", dirs_exist_ok=True)
         return {"PATH": f"{directory}:/usr/bin:/usr/sbin", "HOME": "/nonexistent"}
 
     def found(self, name, *flags, **options):

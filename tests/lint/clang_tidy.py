@@ -15,6 +15,7 @@ from pathlib import Path
 
 from compile_commands import compile_commands
 
+CLANG, CLANG_TIDY = "clang-22", "clang-tidy-22"  # of the release preset, whose precompiled headers they read
 PLUGIN = "tests/lint/libskip_system_headers.so"
 # Paths that the static analyzer explores in one function. With the default of 225,000, every GoogleTest case takes
 # seconds.
@@ -56,14 +57,14 @@ class ClangTidy:
         self.content = functools.cache(Path.read_bytes)
         self.path = functools.cache(build.joinpath)
         # Without LLVM's headers there is no plugin, and the same checks take longer.
-        llvm = Path(shutil.which("clang") or "clang").resolve().parents[1]
+        llvm = Path(shutil.which(CLANG) or CLANG).resolve().parents[1]
         self.plugins = [PLUGIN] if (llvm / "include/clang/AST/ASTConsumer.h").exists() else []
         self._make([*self.plugins, "ballast_protos_generated", "gateway_protos_generated",
                     "gen/bench/metadata/etcd.pb.h"])  # refreshes the flags
         self.units = self._units_of({file for file in files if file.suffix != ".h"})
         self._make(sorted({Path(flag).stem for unit in self.units for flag in unit.flags
                            if flag.endswith(".pch")}))
-        self.version = subprocess.check_output(["clang-tidy", "--version"]).partition(b"Host CPU")[0]
+        self.version = subprocess.check_output([CLANG_TIDY, "--version"]).partition(b"Host CPU")[0]
 
     def findings(self) -> str:
         """Empty if all files are clean. A header is checked alone only if no source here includes it."""
@@ -89,7 +90,7 @@ class ClangTidy:
 
     def _alone(self, file: Path) -> Unit:
         flags = [f"-I{self.top}", "-isystem", "gen", *(f"-isystem{path}" for path in self.build.glob("raft/*/include"))]
-        return Unit([file], flags + ([] if file.suffix == ".c" else ["-std=c++20", "-xc++"]))
+        return Unit([file], flags + ([] if file.suffix == ".c" else ["-std=c++23", "-xc++"]))
 
     def _prepare(self, unit: Unit) -> Unit:
         """Finds everything that the unit includes; nothing if it cannot be preprocessed."""
@@ -108,7 +109,7 @@ class ClangTidy:
         if unit.clean:
             return unit
         flags = [flag for flag in unit.flags if flag != "-include-pch" and not flag.endswith(".pch")]
-        done = subprocess.run(["clang", *flags, "-M", unit.main], cwd=self.build, capture_output=True, text=True)
+        done = subprocess.run([CLANG, *flags, "-M", unit.main], cwd=self.build, capture_output=True, text=True)
         names = re.findall(r"(?:\\ |[^\s\\])+", done.stdout)[1:] if done.returncode == 0 else []
         unit.inputs = [self.path(name.replace("\\ ", " ")) for name in names]
         listing.write_text("\n".join(map(str, unit.inputs)).replace(f"{self.top}/", "\0"))
@@ -117,7 +118,7 @@ class ClangTidy:
     def _command(self, unit: Unit) -> list[str]:
         involved = {*unit.files, *unit.inputs}
         reported = "|".join(re.escape(str(path)) for path in self.files if path in involved)
-        return ["clang-tidy", *(f"--load={self.build / plugin}" for plugin in self.plugins),
+        return [CLANG_TIDY, *(f"--load={self.build / plugin}" for plugin in self.plugins),
                 f"--config-file={self.top / '.clang-tidy'}", "--quiet", "--warnings-as-errors=*",
                 f"--header-filter=^({reported})$", str(unit.main), "--", *unit.flags, "-w", *ANALYZER_BUDGET]
 

@@ -67,7 +67,6 @@ class LintTest(unittest.TestCase):
     def test_exempt_modules_can_be_called(self):
         self.lint(self.write("module.py", "import local_cluster\n\nlocal_cluster.free_ports(1)\n"))
 
-    @unittest.skipIf(obstacle("clang-tidy"), "needs the clang-tidy of the compiler")
     def test_a_changed_header_is_checked_again_if_it_is_selected(self):
         header = self.write("header.h", CLEAN_HEADER)
         source = self.write("source.cc", '#include "header.h"\n')

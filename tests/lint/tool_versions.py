@@ -16,8 +16,6 @@ def major_version(program: str) -> int:
 def obstacle(linter: str) -> str:
     if linter == "clang-format" and (version := major_version(linter)) != FORMAT_VERSION:
         return f"the sources have the format of version {FORMAT_VERSION}, and this is {version}"
-    if linter == "clang-tidy" and (version := major_version(linter)) != (compiler := major_version("clang")):
-        return f"version {version} cannot read the precompiled headers of clang {compiler}"
     return ""
 
 

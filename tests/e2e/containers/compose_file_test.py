@@ -215,7 +215,7 @@ class DockerfileTest(unittest.TestCase):
             self.skipTest("the programs were not built with the libraries of Debian 12")
         listed = {line for line in read("docker/runtime_packages.txt").splitlines()
                   if line and not line.startswith("#")}
-        paths = dict(re.findall(r"^\s+(\S+) \([^)]*64[^)]*\) => (\S+)$", subprocess.run(
+        paths = dict(re.findall(r"^\s+(\S+) \([^)]*64[^)]*\) => ((?:/usr)?/lib\S+)$", subprocess.run(
             ["/sbin/ldconfig", "-p"], text=True, capture_output=True, check=True).stdout, re.M))
         libraries = set()
         for program in self.programs():
@@ -224,7 +224,7 @@ class DockerfileTest(unittest.TestCase):
             libraries |= set(re.findall(r"\(NEEDED\).*\[(.*)\]", dynamic))
         self.assertIn("libgrpc++.so.1.51", libraries)
         # A package may own a file as /lib/... or as /usr/lib/..., which are the same folder.
-        files = {str(Path(paths[library]).resolve()).removeprefix("/usr") for library in libraries}
+        files = {paths[library].removeprefix("/usr") for library in libraries}
         owners = subprocess.run(["dpkg-query", "-S", *files, *[f"/usr{f}" for f in files]],
                                 text=True, capture_output=True, check=False).stdout
         found = re.findall(r"^([^:,]+)(?::\w+)?: (?:/usr)?(/\S+)$", owners, re.M)
@@ -275,9 +275,9 @@ class DevImageTest(unittest.TestCase):
     def test_debian_12_gives_docker_its_programs_and_all_that_the_dockerfile_copies(self):
         built, command, *context = self.run_image("debian", 12, "debian", "--quiet")
         self.assertEqual(built, "build")
-        self.assertRegex(command, r"^docker build --build-arg BINARIES=prebuilt --tag mine --quiet /")
+        self.assertRegex(command, r"^docker build --build-arg BINARIES=prebuilt --build-arg BUILDER= --tag mine --quiet /")
         wanted = {source.rstrip("/") for source in copied_paths() if source != "."}
-        self.assertLessEqual(wanted | {"prebuilt/ballastd", "prebuilt/ballast"}, set(context))
+        self.assertLessEqual(wanted | {"prebuilt/bin/ballastd", "prebuilt/bin/ballast"}, set(context))
 
     def test_other_libraries_mean_compiling_in_the_image(self):
         compiled = "docker build --tag mine --quiet ."

@@ -56,6 +56,7 @@ class Debian12Test(StoreCase):
     def test_dev_serve_works_in_a_fresh_clone(self):
         cache = output("ccache", "--get-config", "cache_dir").strip()
         root = DebianRoot(self.scratch / "root", self.VERSION, cache)
+        shutil.copy(shutil.which("micromamba") or self.skipTest("needs micromamba"), root.path / "usr/bin")
         output("git", "clone", "--bare", "--depth=1", f"file://{TOP}", root.path / "srv/ballast.git")
         root.run("apt-get update; apt-get install -y --no-install-recommends git; "
                  "git clone file:///srv/ballast.git /opt/ballast")

@@ -22,7 +22,8 @@ class PackageTest(StoreCase):
         super().setUp()
         if "CMAKE_PREFIX_PATH" in os.environ:  # conda-forge's toolchain, which a consumer must use too
             self.environment.update({name: os.environ[name] for name in CONDA_VARIABLES if name in os.environ},
-                                    PATH=f"{BINARIES}:{os.environ['PATH']}", CXX="clang++")
+                                    CXX="g++")
+        self.environment["PATH"] = f"{BINARIES}:{os.environ['PATH']}"  # with the current CMake and GCC
 
     def test_the_cmake_package_finds_what_it_links(self):
         self.call("cmake", "--install", BINARIES.parent, "--component", "development", "--prefix", "library")

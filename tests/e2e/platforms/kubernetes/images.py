@@ -27,7 +27,9 @@ def _copy(source, target):
 def _add_program(root, program):
     _copy(program, root / "usr/local/bin" / program.name)
     for library in re.findall(r"\s/(\S+) \(0x", subprocess.check_output(["ldd", program], text=True)):
-        if not (root / library).exists():
+        if "/lib/ballast/" in library:
+            _copy(f"/{library}", root / "usr/local/lib/ballast" / Path(library).name)
+        elif not (root / library).exists():
             _copy(f"/{library}", root / library)
 
 
