@@ -118,6 +118,7 @@ class Budgets {
  public:
   Budgets() {
     shared_.calls_max = kCallsInFlightMax;
+    // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): it takes the address of a rule for null
     for (const MethodRule& rule : MethodRules()) {
       if (IsPublic(&rule)) {
         separate_.try_emplace(&rule);

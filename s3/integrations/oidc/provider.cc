@@ -160,7 +160,7 @@ Json ParseObject(absl::string_view text) {
   return parsed;
 }
 
-const Json& Member(const Json& object, const std::string& name) {
+const Json& Member(const Json& object, std::string_view name) {
   static const Json kAbsent;
   const auto found = object.find(name);
   return found == object.end() ? kAbsent : *found;

@@ -5,6 +5,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -77,7 +78,7 @@ using Json = nlohmann::json;
 // Null if the text is not an object, or is nested too deeply.
 Json ParseObject(absl::string_view text);
 // Null if `object` is not one, or has no such member.
-const Json& Member(const Json& object, const std::string& name);
+const Json& Member(const Json& object, std::string_view name);
 // Empty if the member is not a string.
 std::string TextOf(const Json& object, const std::string& name);
 // A string, number or boolean, or those in an array, as text.

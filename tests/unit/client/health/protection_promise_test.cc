@@ -219,7 +219,9 @@ TEST_F(ProtectionPromiseTest, NoAdviceLowersTheProtectionOfAnyBucket) {
     for (const std::string bucket : kBuckets) {
       if (rng.OneIn(2)) continue;
       ASSERT_OK(Set(bucket, kModes[rng.Below(std::size(kModes))]));
-      if (rng.OneIn(2)) ASSERT_OK(Set(bucket, "", 0));
+      if (rng.OneIn(2)) {
+        ASSERT_OK(Set(bucket, "", 0));
+      }
     }
     if (rng.OneIn(4)) settings().set_default_replicas(static_cast<uint32_t>(rng.Between(1, 5)));
     settings().set_min_replicas(

@@ -71,7 +71,9 @@ class HolesTest : public ::testing::Test, public PunchingStore {
   // As bundling does. The disk is busy at the first step, and idle later.
   void TrimAndCompact() {
     for (uint64_t n = 1; n <= 36; ++n) {
-      if (n % 6 < 4) ASSERT_OK(Delete(n));
+      if (n % 6 < 4) {
+        ASSERT_OK(Delete(n));
+      }
     }
     ASSERT_OK(Compact());
     ASSERT_OK(Compact());
