@@ -111,30 +111,33 @@ is_at_least() {
   found=$("${@:2}" 2>/dev/null | grep -oEm 1 '[0-9]+(\.[0-9]+)*') && printf '%s\n' "$1" "$found" | sort -CV
 }
 
-# install_current PACKAGE PROGRAM...: only these programs get onto PATH, so that Debian's others stay in use.
+# install_current NAME PACKAGE [PROGRAM...]: only these programs get onto PATH, so that Debian's others stay in use.
 install_current() {
-  local package="$1"
-  shift
+  local prefix="$CURRENT_TOOLS/$1" program
   conda_program >/dev/null || die "this needs GCC $GCC_VERSION, CMake $CMAKE_VERSION and Node $NODE_VERSION, and \
 $1 is missing or older. Put it on PATH, or micromamba, mamba or conda, with which ./dev installs it."
-  say "installing from conda-forge: $package"
-  conda_install "$CURRENT_TOOLS/$1" "$package" || die "$package could not be installed"
+  say "installing from conda-forge: $2"
+  conda_install "$prefix" "$2" || die "$2 could not be installed"
   mkdir -p "$CURRENT_TOOLS/links"
-  ln -sfr -t "$CURRENT_TOOLS/links" "${@/#/$CURRENT_TOOLS/$1/bin/}"
+  for program in "${@:3}"; do ln -sfr "$prefix/bin/$program" "$CURRENT_TOOLS/links/$program"; done
   hash -r
 }
 
+# conda-forge's is not on PATH, because it does not find Debian's libraries. Only its C++ library is used.
+current_gxx() { command -v "$CURRENT_TOOLS/GCC/bin/g++" || echo g++; }
+
 install_current_tools() {
   [ "$TOOLCHAIN" = debian ] || return 0
-  is_at_least "$GCC_VERSION" g++ -dumpversion || install_current "gxx=$GCC_VERSION" g++ gcc
-  is_at_least "$CMAKE_VERSION" cmake --version || install_current "cmake>=$CMAKE_VERSION" cmake ctest
-  is_at_least "$NODE_VERSION" node --version || install_current "nodejs=$NODE_VERSION" node npm npx
+  is_at_least "$GCC_VERSION" "$(current_gxx)" -dumpversion || install_current GCC "gxx=$GCC_VERSION"
+  is_at_least "$CMAKE_VERSION" cmake --version || install_current CMake "cmake>=$CMAKE_VERSION" cmake ctest
+  is_at_least "$NODE_VERSION" node --version || install_current Node "nodejs=$NODE_VERSION" node npm npx
 }
 
 # gcc_directory PRESET: where clang finds the C++ library. That of a cross build is in its sysroot.
 gcc_directory() {
   local library
-  library=$(compgen -G "build/deps/sysroot-$1/gcc/lib/gcc/*/*/libgcc.a") || library=$(g++ -print-libgcc-file-name)
+  library=$(compgen -G "build/deps/sysroot-$1/gcc/lib/gcc/*/*/libgcc.a") ||
+    library=$("$(current_gxx)" -print-libgcc-file-name)
   dirname "$(readlink -f "$library")"
 }
 
