@@ -56,13 +56,13 @@ class LintTest(unittest.TestCase):
                          *(finding for linter, findings in CXX_FINDINGS.items() if not obstacle(linter)
                            for finding in findings)])
 
-    def test_linters_of_another_version_are_reported_as_skipped(self):
+    def test_another_clang_format_is_reported_as_skipped_and_another_clang_tidy_is_not_used(self):
         for linter in CXX_FINDINGS:
             self.write(f"bin/{linter}", "#!/bin/sh\necho version 3.0\n").chmod(0o755)
         summary = self.write("skipped.txt", "")
-        self.lint(self.write("alone.h", BAD_HEADER), BALLAST_SKIPPED=str(summary),
+        self.lint(self.write("alone.h", BAD_HEADER), finds=["misc-redundant-expression"], BALLAST_SKIPPED=str(summary),
                   PATH=f"{self.directory / 'bin'}:{os.environ['PATH']}")
-        self.assertEqual([line.split(":")[0] for line in summary.read_text().splitlines()], list(CXX_FINDINGS))
+        self.assertEqual([line.split(":")[0] for line in summary.read_text().splitlines()], ["clang-format"])
 
     def test_exempt_modules_can_be_called(self):
         self.lint(self.write("module.py", "import local_cluster\n\nlocal_cluster.free_ports(1)\n"))
