@@ -338,6 +338,8 @@ absl::StatusOr<bool> CopyTask::Reserve() {
   }
   ASSIGN_OR_RETURN(
       writer_, copier_.store_.StartWrite(order_.handle, order_.length_bytes, order_.uses_reserve));
+  // A rebuild would otherwise take the cache from new uploads.
+  if (order_.length_bytes >= kCodedChunkBytesMin) writer_->KeepOutOfCache();
   if (MayBatch(order_) && order_.length_bytes <= copier_.store_.packed_bytes_max()) {
     collected_.emplace().reserve(order_.length_bytes);
   }

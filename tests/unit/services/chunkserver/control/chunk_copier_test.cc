@@ -95,6 +95,17 @@ TEST_F(ChunkCopierTest, ACopyIsWholeVerifiedAndDurable) {
   Make(ChunkCopierOptions());
 }
 
+TEST_F(ChunkCopierTest, ACopyLeavesTheCacheToUploads) {
+  UnreadWrites unread(MiB(100));
+  ChunkStoreOptions options = StoreOptions();
+  options.unread_writes = &unread;
+  store_ = std::make_unique<ChunkStore>(fs_, options);
+  ASSERT_OK(RecoverChunks(*store_, nullptr));
+  Make(ChunkCopierOptions());
+  ASSERT_OK(Copy(Order({kA})).status);
+  EXPECT_FALSE(unread.any());
+}
+
 TEST_F(ChunkCopierTest, AsksForTheServerMeantWithADeadlineOfAtMostAnHour) {
   ASSERT_OK(Copy(Order({kA})).status);
   const SourceRequest& request = sources_.opened[0]->request;
