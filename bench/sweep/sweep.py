@@ -10,7 +10,7 @@ rounds. The group `checksums` shows the server's CPU seconds per GiB instead of 
 A ratio is MinIO's figure divided by Ballast's. An interface that MinIO lacks is compared with the nearest one that it
 has: `ballast` with `mc`, and the admin API and the console with S3 or MinIO's admin API. Ratios below 1 are bold.
 So is a growth of more than twice what the job needs, which is 1 or 10. The machine's speed can change between the
-two sizes, so compare a growth with MinIO's.
+two sizes, so compare a growth with MinIO's. The last table sums up the ratios of each group, at both sizes.
 
 The group `settings` has the settings of buckets, `store` has status and administration, and `transfers` has the
 commands that move content. The benchmark `growth` times ListBuckets, DeleteBucket and 'ballast user list', and
@@ -35,11 +35,13 @@ from report import format_number, print_markdown
 from stores import Ballast, Minio, running
 from sweep_cases import Case, Site
 from sweep_client import encode
-from sweep_rows import GROUPS, Row
+from sweep_rows import GROUPS, TITLES, Row
 from sweep_steps import Step
 
 ROUNDS_MIN, ROUNDS_MAX = 2, 15
+FACTORS = [1, 10]  # of a row's size
 Figures = dict[tuple[str, str], float]  # by store and interface
+Ratios = list[tuple[float, str]]  # each with the name of its row and interface
 
 
 def time_once(row: Row, step: Step, case: Case) -> float:
@@ -79,8 +81,27 @@ def bold(value: float, is_bad: bool) -> str:
     return f"**{format_number(value)}**" if is_bad else format_number(value)
 
 
+def peer_of(row: Row, step: Step) -> str:
+    """The interface of MinIO that the step is compared with, or none."""
+    return next((other.interface for other in row.steps if other.on_minio and other.is_command == step.is_command), "")
+
+
+def ratios_of(row: Row, size: int, sizes: list[Figures]) -> Ratios:
+    return [(theirs / ours, f"{row.name.replace('$n', f'{size * factor:,}')} ({step.interface})")
+            for factor, figures in zip(FACTORS, sizes) for step in row.steps
+            if (ours := figures.get(("ballast", step.interface))) and
+            (theirs := figures.get(("minio", peer_of(row, step))))]
+
+
+def summary(group: str, ratios: Ratios) -> list[str]:
+    values = [value for value, _ in ratios]
+    median, (lowest, name) = statistics.median(values), min(ratios)
+    return [TITLES.get(group, group), str(len(values)), str(sum(value < 1 for value in values)), bold(median, median < 1),
+            f"{bold(lowest, lowest < 1)}, {name}"]
+
+
 def cells(row: Row, step: Step, sizes: list[Figures]) -> list[str]:
-    peer = next((other.interface for other in row.steps if other.on_minio and other.is_command == step.is_command), "")
+    peer = peer_of(row, step)
     own = [figures.get(("ballast", step.interface)) for figures in sizes]
     result = []
     for ours, figures in zip(own, sizes):
@@ -94,8 +115,8 @@ def cells(row: Row, step: Step, sizes: list[Figures]) -> list[str]:
     return result + [""] * (7 - len(result))
 
 
-def run_group(name: str, rows: list[Row], arguments: argparse.Namespace) -> bool:
-    """Prints the group's table, and returns whether every step succeeded."""
+def run_group(name: str, rows: list[Row], arguments: argparse.Namespace) -> tuple[bool, Ratios]:
+    """Prints the group's table. Returns whether every step succeeded, and the ratios."""
     results: list[list[Figures]] = [[] for _ in rows]
     sizes = [max(2, row.size // 10) if arguments.quick and row.size else row.size for row in rows]
     with new_machines(arguments, "ab", arguments.disks) as machines, contextlib.ExitStack() as stack:
@@ -103,7 +124,7 @@ def run_group(name: str, rows: list[Row], arguments: argparse.Namespace) -> bool
         own = stack.enter_context(Site(stack.enter_context(running(Ballast(machines[:1], arguments))), None))
         sites = [own, stack.enter_context(Site(stack.enter_context(running(Minio(machines[1:], arguments))), own))]
         machines[0].environment["PATH"] += f":{Minio.binaries.resolve()}"  # for mc
-        for factor in [1] if arguments.quick else [1, 10]:
+        for factor in [1] if arguments.quick else FACTORS:
             for row, size, figures in zip(rows, sizes, results):
                 if size or factor == 1:
                     figures.append(measure(row, size * factor, sites, 0 if arguments.quick else arguments.seconds))
@@ -113,7 +134,8 @@ def run_group(name: str, rows: list[Row], arguments: argparse.Namespace) -> bool
     unit = "CPU s/GiB" if rows[0].cpu else "ms"
     print_markdown([name, "interface", unit, "MinIO's", "speed ratio", "at ten times", "MinIO's", "speed ratio",
                     "growth"], table)
-    return not any("FAILED" in line for line in table)
+    ratios = [ratio for row, size, figures in zip(rows, sizes, results) for ratio in ratios_of(row, size, figures)]
+    return not any("FAILED" in line for line in table), ratios
 
 
 def main() -> int:
@@ -135,7 +157,10 @@ def main() -> int:
     if arguments.quick:
         print("--quick only checks that each step runs. Its figures are single cold requests.")
     groups = {name: [row for row in GROUPS[name] if re.search(arguments.rows, row.name)] for name in arguments.only}
-    return int(not all([run_group(name, rows, arguments) for name, rows in groups.items() if rows]))
+    outcomes = {name: run_group(name, rows, arguments) for name, rows in groups.items() if rows}
+    print_markdown(["group", "comparisons", "slower than MinIO", "median ratio", "lowest ratio"],
+                   [summary(name, ratios) for name, (_, ratios) in outcomes.items() if ratios])
+    return int(not all(succeeded for succeeded, _ in outcomes.values()))
 
 
 if __name__ == "__main__":

@@ -81,6 +81,12 @@ PUT_VALUE = gateway(type="write", key="$new", value="$value")
 ENCRYPT_BUCKET = s3("PUT /$b?encryption", ENCRYPTION)
 CREATE_BUCKET = s3("PUT /$new")
 
+# How the summary names a group, unless by its key.
+TITLES = {"objects": "small objects", "versions": "versions and locks", "settings": "bucket settings",
+          "multipart": "multipart uploads", "content": "large objects, also encrypted",
+          "checksums": "the server's CPU time for checksums", "transfers": "transfers by commands",
+          "identities": "users, keys and policies", "store": "status and administration"}
+
 GROUPS = {
     "objects": [
         Row("PUT of 1 KiB", PUT_SMALL + console("PUT /$b/$new", kibibyte) + mc("cp $file s/$b/$new") +
