@@ -45,15 +45,28 @@ bool IsStandingAdvice(const v1::Finding& finding) {
   }
 }
 
+// A cause has a remedy, and its consequences have none.
+bool IsMoreUrgent(const v1::Finding& a, const v1::Finding& b) {
+  const auto urgency = [](const v1::Finding& finding) {
+    return std::tuple(finding.severity(), !IsStandingAdvice(finding), finding.has_remedy());
+  };
+  return urgency(a) > urgency(b);
+}
+
 // It starts with capitals exactly if --check fails.
-std::string VerdictLine(v1::Finding::Severity worst, const std::string& headline) {
+std::string VerdictLine(const Findings& findings, const std::string& headline) {
+  const v1::Finding::Severity worst = WorstSeverity(findings);
   const absl::string_view reason = absl::StripPrefix(headline, "redundancy unknown: ");
   if (worst >= v1::Finding::SEVERITY_CRITICAL) {
     return absl::StrCat("FAILING", headline.starts_with("survives") ? ", but " : ": ", reason);
   }
   if (worst == v1::Finding::SEVERITY_DEGRADED) return "DEGRADED: " + headline;
   if (worst == v1::Finding::SEVERITY_UNKNOWN) return absl::StrCat("UNKNOWN: ", reason);
-  if (worst == v1::Finding::SEVERITY_WARNING) return "needs attention: " + headline;
+  if (worst == v1::Finding::SEVERITY_WARNING) {
+    // A warning leaves the redundancy as configured, so the headline is not its reason.
+    return absl::StrCat("needs attention: ", std::ranges::min(findings, IsMoreUrgent).text(), "; ",
+                        headline.starts_with("the store") ? "" : "the store ", headline);
+  }
   return absl::StrCat("healthy", headline.starts_with("survives") ? ": " : ", but ", headline);
 }
 
@@ -128,12 +141,7 @@ std::string MostUrgentFindingLines(Findings findings) {
     return finding.code() == v1::Finding::CODE_REDUNDANCY_UNKNOWN ||  // it is the headline
            (fails_check && IsStandingAdvice(finding));
   });
-  // A cause has a remedy, and its consequences have none.
-  const auto urgency = [](const v1::Finding& finding) {
-    return std::tuple(finding.severity(), !IsStandingAdvice(finding), finding.has_remedy());
-  };
-  std::stable_sort(findings.begin(), findings.end(),
-                   [&](const auto& a, const auto& b) { return urgency(a) > urgency(b); });
+  std::ranges::stable_sort(findings, IsMoreUrgent);
   const size_t all = findings.size();
   if (all > kFindingLinesMax) findings = FoldSimilarFindings(findings);
   findings.resize(std::min(findings.size(), kFindingLinesMax));
@@ -244,7 +252,7 @@ std::string StatusSummaryText(const api::GetStatusResponse& status) {
   const v1::Capacity& capacity = status.capacity();
   const bool lacks_groups = status.config_version() == 0 && !status.has_controller_error();
   return absl::StrCat(
-      VerdictLine(WorstSeverity(findings), redundancy.headline()), "\n", StoredLine(status),
+      VerdictLine(findings, redundancy.headline()), "\n", StoredLine(status),
       AffectedCountNote(
           status, std::max({redundancy.objects_below_wanted(), redundancy.objects_unavailable(),
                             redundancy.objects_on_one_machine()})),

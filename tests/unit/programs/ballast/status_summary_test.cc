@@ -65,6 +65,15 @@ TEST_F(StatusSummaryTest, TheWorstFindingGivesTheVerdict) {
   EXPECT_THAT(Summary(), StartsWith("FAILING"));
 }
 
+TEST_F(StatusSummaryTest, AWarningIsTheFirstReasonForAttention) {
+  Add(Finding::CODE_SPACE_SAVINGS, Finding::SEVERITY_NOTICE, "space can be saved", "save it");
+  Add(Finding::CODE_JOB_FAILING, Finding::SEVERITY_WARNING, "a job fails");
+  Add(Finding::CODE_DISK_FULL, Finding::SEVERITY_WARNING, "/d1 is full", "add a disk");
+  EXPECT_THAT(
+      Summary(),
+      StartsWith("needs attention: /d1 is full; the store survives the loss of any 2 disks\n"));
+}
+
 TEST_F(StatusSummaryTest, ManyFindingsAreFoldedAndTheDetailsHaveThemAll) {
   Add(Finding::CODE_OBJECTS_LACK_COPIES, Finding::SEVERITY_DEGRADED, "objects lack copies");
   for (int i = 0; i < 100; ++i) {
