@@ -223,7 +223,8 @@ absl::Status Serve(const Admission& admission, Exchange& exchange, s3::Response&
   if (route.Has(kNoContent)) return response.Send(204);
   const char* type = route.Has(kArchiveResponse) ? "application/zip" : "application/json";
   if (route.Has(kEncryptedResponse)) {
-    ASSIGN_OR_RETURN(body, EncryptBody(admission.password, body));
+    ASSIGN_OR_RETURN(body,
+                     EncryptResponse(exchange.requester.access_key_id, admission.password, body));
     type = "application/octet-stream";
   }
   response.AddHeader("Content-Type", type);

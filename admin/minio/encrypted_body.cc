@@ -5,8 +5,10 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
+#include <sys/mman.h>
 
 #include <array>
+#include <map>
 #include <memory>
 
 #include "absl/status/status.h"
@@ -26,11 +28,29 @@ constexpr size_t kTagBytes = 16;
 constexpr uint32_t kArgon2MemoryKib = 64 * 1024;
 constexpr uint32_t kArgon2Lanes = 4;
 constexpr int kPbkdf2Rounds = 8192;
+constexpr size_t kResponseKeysMax = 1000;
 
 const uint8_t* Bytes(absl::string_view text) {
   return reinterpret_cast<const uint8_t*>(text.data());
 }
 uint8_t* Bytes(std::string& text) { return reinterpret_cast<uint8_t*>(text.data()); }
+
+// With ordinary pages, the page faults take about as long as Argon2 itself.
+int AllocateHugePages(uint8_t** memory, size_t bytes) {
+  void* const mapped =
+      mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  *memory = mapped == MAP_FAILED ? nullptr : static_cast<uint8_t*>(mapped);
+  if (*memory == nullptr) return ARGON2_MEMORY_ALLOCATION_ERROR;
+  madvise(mapped, bytes, MADV_HUGEPAGE);
+  return ARGON2_OK;
+}
+
+std::string RandomHeader(BodyCipher cipher) {
+  std::string header(kHeaderBytes, '\0');
+  CHECK(RAND_bytes(Bytes(header), kHeaderBytes) == 1);
+  header[kSaltBytes] = static_cast<char>(cipher);
+  return header;
+}
 
 // The fragments of one body, in order.
 class FragmentCipher {
@@ -50,6 +70,19 @@ class FragmentCipher {
   void SetKey(absl::string_view key) {
     key.copy(reinterpret_cast<char*>(key_.data()), key_.size());
     BeginStream();
+  }
+
+  std::string key() const { return {key_.begin(), key_.end()}; }
+
+  // With the header.
+  std::string SealAll(absl::string_view plain) {
+    std::string body(header_);
+    do {
+      const absl::string_view piece = plain.substr(0, kFragmentBytes);
+      plain.remove_prefix(piece.size());
+      body += Seal(piece, plain.empty());
+    } while (!plain.empty());
+    return body;
   }
 
   std::string Seal(absl::string_view plain, bool last) {
@@ -112,6 +145,8 @@ class FragmentCipher {
     argon2.lanes = kArgon2Lanes;
     argon2.threads = 1;  // leaves the other cores to objects
     argon2.version = ARGON2_VERSION_13;
+    argon2.allocate_cbk = AllocateHugePages;
+    argon2.free_cbk = [](uint8_t* memory, size_t bytes) { munmap(memory, bytes); };
     const int result = argon2id_ctx(&argon2);
     if (result == ARGON2_OK) return absl::OkStatus();
     return absl::ResourceExhaustedError(
@@ -163,18 +198,47 @@ class FragmentCipher {
 
 absl::StatusOr<std::string> EncryptBody(absl::string_view password, absl::string_view plain,
                                         BodyCipher cipher) {
-  std::string header(kHeaderBytes, '\0');
-  CHECK(RAND_bytes(Bytes(header), kHeaderBytes) == 1);
-  header[kSaltBytes] = static_cast<char>(cipher);
+  const std::string header = RandomHeader(cipher);
   FragmentCipher fragments(header);
   RETURN_IF_ERROR(fragments.SetPassword(password));
-  std::string body = header;
-  do {
-    const absl::string_view piece = plain.substr(0, kFragmentBytes);
-    plain.remove_prefix(piece.size());
-    body += fragments.Seal(piece, plain.empty());
-  } while (!plain.empty());
-  return body;
+  return fragments.SealAll(plain);
+}
+
+absl::StatusOr<std::string> EncryptResponse(const std::string& caller, absl::string_view password,
+                                            absl::string_view plain) {
+  struct Derived {
+    std::string password;
+    std::string header;  // of the latest body
+    std::string key;
+  };
+  static absl::Mutex mu(absl::kConstInit);
+  static auto* const by_caller = new std::map<std::string, Derived>;
+  Derived derived;
+  {
+    const absl::MutexLock lock(&mu);
+    const auto found = by_caller->find(caller);
+    if (found != by_caller->end() && found->second.password == password) {
+      // The nonce counts up, so that it never repeats under this key.
+      std::string& header = found->second.header;
+      for (size_t i = kSaltBytes + 1; i < kHeaderBytes && ++Bytes(header)[i] == 0; ++i) {
+      }
+      derived = found->second;
+    }
+  }
+  if (!derived.key.empty()) {
+    FragmentCipher fragments(derived.header);
+    fragments.SetKey(derived.key);
+    return fragments.SealAll(plain);
+  }
+  const std::string header = RandomHeader(BodyCipher::kArgon2idAesGcm);
+  FragmentCipher fragments(header);
+  RETURN_IF_ERROR(fragments.SetPassword(password));
+  {
+    const absl::MutexLock lock(&mu);
+    if (by_caller->size() >= kResponseKeysMax) by_caller->clear();
+    (*by_caller)[caller] = {std::string(password), header, fragments.key()};
+  }
+  return fragments.SealAll(plain);
 }
 
 absl::StatusOr<std::string> DecryptBody(absl::string_view password, absl::string_view body) {

@@ -26,6 +26,11 @@ enum class BodyCipher : uint8_t {
 absl::StatusOr<std::string> EncryptBody(absl::string_view password, absl::string_view plain,
                                         BodyCipher cipher = BodyCipher::kArgon2idAesGcm);
 
+// EncryptBody for the access key `caller`, whose secret is `password`. Deriving a key takes far longer than a call, so
+// the responses to one caller share their salt and key. Each has a nonce of its own.
+absl::StatusOr<std::string> EncryptResponse(const std::string& caller, absl::string_view password,
+                                            absl::string_view plain);
+
 // The result is shorter than `body`. INVALID_ARGUMENT for a wrong password, and for a body that is
 // damaged, truncated or not encrypted; RESOURCE_EXHAUSTED as above.
 absl::StatusOr<std::string> DecryptBody(absl::string_view password, absl::string_view body);

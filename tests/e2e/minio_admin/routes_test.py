@@ -254,6 +254,16 @@ class RoutesTest(AdminCase):
             body = encrypt(ROOT[1], {"secretKey": "a-secret", "padding": "x" * 40_000}, algorithm)
             self.assertEqual(self.root.request("PUT", "add-user", body, accessKey=f"cipher{algorithm}").status, 200)
 
+    def test_a_callers_responses_need_one_key_derivation(self):
+        first, second = (self.root.request("GET", "list-users").body for _ in range(2))
+        self.assertEqual(first[:32], second[:32])  # the salt
+        self.assertNotEqual(first[33:41], second[33:41])  # the nonce
+
+    def test_info_has_the_capacity(self):
+        pool = self.root.call("GET", "info")["pools"]["0"]["0"]
+        self.assertGreater(pool["rawCapacity"], pool["usage"])
+        self.assertGreaterEqual(pool["usage"], len(b"content"))
+
     def test_a_wrong_password_or_body_changes_nothing(self):
         before = export(self.root)
         good = encrypt(ROOT[1], {"secretKey": "a-secret"})

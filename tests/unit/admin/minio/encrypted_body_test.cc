@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/minio/encrypted_body.h"
 
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -40,6 +41,30 @@ TEST(EncryptedBodyTest, KeepsTextsAroundTheSizeOfAFragment) {
     EXPECT_EQ(body.size(), kHeader + size + (size > kFragment ? 2 : 1) * kTag);
     EXPECT_EQ(DecryptBody("password", body).value_or("?"), plain);
   }
+}
+
+TEST(EncryptedBodyTest, TheResponsesToOneCallerShareTheSaltButNoNonce) {
+  constexpr size_t kSalt = 32;
+  constexpr size_t kResponses = 300;  // more than one byte of the nonce can count
+  const std::string first = *EncryptResponse("alice", "password", "first");
+  std::set<std::string> headers = {first.substr(0, kHeader)};
+  std::string last;
+  for (size_t i = 1; i < kResponses; ++i) {
+    last = *EncryptResponse("alice", "password", "later");
+    ASSERT_EQ(last.substr(0, kSalt + 1), first.substr(0, kSalt + 1));
+    headers.insert(last.substr(0, kHeader));
+  }
+  EXPECT_EQ(headers.size(), kResponses);
+  EXPECT_EQ(DecryptBody("password", first).value_or(""), "first");
+  EXPECT_EQ(DecryptBody("password", last).value_or(""), "later");
+  EXPECT_NE(EncryptResponse("bob", "password", "")->substr(0, kSalt), first.substr(0, kSalt));
+}
+
+TEST(EncryptedBodyTest, AReplacedSecretOpensNoLaterResponse) {
+  ASSERT_TRUE(EncryptResponse("carol", "old password", "text").ok());
+  const std::string body = *EncryptResponse("carol", "new password", "text");
+  EXPECT_EQ(DecryptBody("new password", body).value_or(""), "text");
+  EXPECT_FALSE(DecryptBody("old password", body).ok());
 }
 
 TEST(EncryptedBodyTest, RefusesAWrongPasswordAndChangedOrMissingBytes) {
