@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -20,6 +21,7 @@
 #include "catalog/protocol/request.h"
 #include "catalog/protocol/s3_error.h"
 #include "client/credentials.h"
+#include "client/master/retry_scope.h"
 #include "client/public/options.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
@@ -45,6 +47,16 @@ constexpr absl::Duration kCallTimeoutMax = absl::Minutes(10);
 constexpr absl::Duration kReadControllerTimeout = absl::Seconds(5);
 constexpr size_t kLoggedRequestBytesMax = 1900;  // leaves space for OutcomeDetail in a log line
 constexpr absl::Duration kRecheckInterval = absl::Seconds(1);
+
+// These use only the store's records, which the endpoint's own client may change. Connecting another client, and
+// opening its sessions, would take longer than the change.
+constexpr absl::string_view kRecordMethods[] = {
+    "AssignBucket", "AttachPolicies",    "CreateBucket",     "CreateKey",
+    "CreateUser",   "ExportIdentities",  "ImportIdentities", "PutNamedPolicy",
+    "PutUserGroup", "RemoveBucket",      "RemoveKey",        "RemovePolicy",
+    "RemoveUser",   "RemoveNamedPolicy", "RemoveUserGroup",  "SetBucketLimits",
+    "SetPolicy",    "SetQuota",          "SetUserLimits",    "UpdateKey",
+    "UpdateUser"};
 
 // What the audit log must know of a response.
 std::string OutcomeDetail(const Message& response) {
@@ -199,10 +211,13 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
   const client::Cancellation::Hook on_stop(&stop_, [&stop] { stop.Cancel(); });
   const client::Cancellation::Hook on_cancel(cancel, [&stop] { stop.Cancel(); });
 
-  // A change has a client of its own, with the caller's time limit and an administrator's certificate.
+  // A change has the caller's time limit. One of the cluster has a client with an administrator's certificate.
   client::ClientOptions options;
   std::unique_ptr<client::Client> own;
-  if (method.audited()) {
+  std::optional<client::RetryScope> retries;
+  if (absl::c_linear_search(kRecordMethods, method.name())) {
+    retries.emplace(client_.metadata().limits(), requester.timeout);
+  } else if (method.audited()) {
     options.cluster = controllers_;
     options.cluster_id = client_.cluster().cluster_id();
     options.credentials_directory = "";

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "client/master/retry_scope.h"
 #include "common/base/check.h"
 #include "common/types/error.h"
 
@@ -18,7 +19,7 @@ constexpr uint64_t kSeedStride = 0x9E3779B97F4A7C15;
 
 RetryLoop::RetryLoop(RetryEnvironment& env, const RetryLimits& limits, const Cancellation* cancel)
     : env_(env),
-      limits_(limits),
+      limits_(RetryScope::Apply(limits)),
       cancel_(cancel),
       rng_(env.next_seed.fetch_add(kSeedStride)),
       begin_(env.pacer.Now()),

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"
+#include "client/master/retry_scope.h"
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
 
@@ -71,7 +72,7 @@ bool SpaceWait::ShouldRetry(const absl::Status& status) {
   if (reason != v1::REASON_NO_SPACE && reason != v1::REASON_METADATA_FULL) return false;
   Pacer& pacer = metadata_.environment().pacer;
   if (!deadline_.has_value()) {
-    const RetryLimits& limits = metadata_.limits();
+    const RetryLimits limits = RetryScope::Apply(metadata_.limits());
     pauses_left_ = limits.space_wait.value_or(std::min(kTimeout, limits.total));
     deadline_ = pacer.Now() + std::max(pauses_left_, limits.total_if_slow);
   }

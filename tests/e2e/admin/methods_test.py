@@ -269,6 +269,17 @@ class MethodsTest(AdminCase):
         self.assertEqual(self.root.admin("ListUsers").responses[0]["users"], [])
         self.assertEqual(len(self.root.admin("ListKeys").responses[0]["keys"]), 1)
 
+    def test_a_change_of_one_record_is_one_entry_of_the_log(self):
+        def applied():
+            return self.root.admin("GetStatus").responses[0]["members"][0]["status"]["applied_index"]
+
+        def entries_of_a_change(number):
+            before = applied()
+            self.assertEqual(self.root.admin("PutNamedPolicy", {"name": f"p{number}", "policy": POLICY}).code, "OK")
+            return applied() - before
+
+        self.assertEqual(min(map(entries_of_a_change, range(10))), 1)  # background jobs add entries now and then
+
     def test_the_signature_must_cover_the_body(self):
         body = b'{"name": "alice"}'
         for options in ({"presigned": True}, {"headers": {"x-amz-content-sha256": "UNSIGNED-PAYLOAD"}}):
