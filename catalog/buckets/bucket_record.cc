@@ -26,6 +26,7 @@
 #include "catalog/documents/setting_table.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
+#include "catalog/records/decoded_records.h"
 #include "catalog/records/envelope.h"
 #include "catalog/records/migrations.h"
 #include "catalog/records/records.h"
@@ -211,7 +212,23 @@ Bucket BucketOfSummary(BucketSummary summary,
 }  // namespace
 
 absl::StatusOr<std::vector<Bucket>> Buckets::List() {
-  return Select([](const Bucket&) { return true; });
+  static auto* const decoded = new client::DecodedRecords(client::kBucketDirectory);
+  const auto decode = [this](const std::string& name, const client::Records::Record& record) {
+    Bucket bucket = BucketOfRecord(name, record, 0);
+    if (bucket.generation != 0) ParseSettings(bucket);
+    return bucket;
+  };
+  std::vector<Bucket> buckets;
+  const auto add = [&, epoch = epoch_.load()](const std::string& name, const Bucket& bucket) {
+    if (!CheckBucketName(name).ok() || !bucket.view.empty() ||
+        bucket.state == Bucket::State::kDeleted)
+      return;
+    LearnGeneration(name, bucket.generation);
+    buckets.emplace_back(bucket).write_epoch = bucket.generation == 0 ? 0 : epoch;
+  };
+  RETURN_IF_ERROR(
+      decoded->ForEach<Bucket>(client_, decode, add, client::DecodedRecords::All, cancel_));
+  return buckets;
 }
 
 absl::StatusOr<std::vector<Bucket>> Buckets::ListRecords() {

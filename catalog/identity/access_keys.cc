@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "catalog/records/decoded_records.h"
 #include "catalog/records/envelope.h"
 #include "catalog/records/identity_checks.h"
 #include "catalog/records/records.h"
@@ -104,10 +105,14 @@ Json Encode(const AccessKey& key, const std::string& sealing_key) {
   return json;
 }
 
-// Sets `sealed_secret`, in base64, if there is one.
-absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
-                                 std::optional<std::string>& sealed_secret,
-                                 std::vector<std::string>& creators) {
+// A key's record, whose secret may be encrypted.
+struct SealedKey {
+  AccessKey key;
+  std::optional<std::string> sealed_secret;
+  std::vector<std::string> creators;
+};
+
+absl::StatusOr<SealedKey> Decode(const std::string& id, const std::string& text) {
   const Json record = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   const bool scoped = IsWrapped(record);
   const Json& json = FieldsOf(record);
@@ -131,10 +136,12 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
     return absl::DataLossError(
         absl::StrCat("access key '", id, "' is stored in an unrecognized format"));
   }
+  SealedKey decoded{{id, secret, read_only, buckets, created, user, expires}, {}, {}};
   if (const Json sealed = field("sealed_secret"); !sealed.is_null()) {
-    sealed_secret = sealed.is_string() ? sealed.get<std::string>() : "";
+    absl::Base64Unescape(sealed.is_string() ? sealed.get<std::string>() : "",
+                         &decoded.sealed_secret.emplace());
   }
-  AccessKey key{id, secret, read_only, buckets, created, user, expires};
+  AccessKey& key = decoded.key;
   if (!limits.is_null()) {
     key.disabled = limits["disabled"];
     key.policy = limits["policy"];
@@ -143,18 +150,45 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
   if (const Json name = field("name"); name.is_string()) key.name = name;
   if (const Json about = field("description"); about.is_string()) key.description = about;
   for (const Json& creator : field("creators")) {
-    if (creator.is_string()) creators.push_back(creator.get<std::string>());
+    if (creator.is_string()) decoded.creators.push_back(creator.get<std::string>());
   }
+  return decoded;
+}
+
+// The key with its secret, which is empty if no sealing key fits. Sets `sealed_with` to the one that does.
+absl::StatusOr<AccessKey> UnsealKey(const SealedKey& sealed, SealingKeys& sealing_keys,
+                                    std::string* sealed_with = nullptr) {
+  AccessKey key = sealed.key;
+  if (!sealed.sealed_secret.has_value()) return key;
+  ASSIGN_OR_RETURN(const auto opened,
+                   sealing_keys.Open(SealingContext(key.id), *sealed.sealed_secret));
+  key.secret = opened.has_value() ? opened->plain : "";
+  if (opened.has_value() && sealed_with != nullptr) *sealed_with = opened->key;
   return key;
+}
+
+// By id. A record that is damaged or unreadable is a DATA_LOSS. The first error of `visit` is returned.
+absl::Status ForEachKey(
+    Client& client,
+    absl::FunctionRef<absl::Status(const std::string& id, const absl::StatusOr<SealedKey>&)> visit,
+    DecodedRecords::Filter wanted = DecodedRecords::All) {
+  static auto* const decoded = new DecodedRecords(kKeyDirectory);
+  absl::Status first;
+  RETURN_IF_ERROR(decoded->ForEach<absl::StatusOr<SealedKey>>(
+      client,
+      [](const std::string& id, const Records::Record& record) {
+        return IsAdoptedName(id) ? Decode(id, record.text) : NoSuchKey(id);
+      },
+      [&](const std::string& id, const absl::StatusOr<SealedKey>& key) {
+        if (first.ok() && !absl::IsNotFound(key.status())) first = visit(id, key);
+      },
+      wanted));
+  return first;
 }
 
 }  // namespace
 
-bool IsAccessKeyRecord(const std::string& text) {
-  std::optional<std::string> sealed_secret;
-  std::vector<std::string> creators;
-  return Decode("", text, sealed_secret, creators).ok();
-}
+bool IsAccessKeyRecord(const std::string& text) { return Decode("", text).ok(); }
 
 absl::Status ValidateAccessKey(const AccessKey& key) {
   if (!key.id.empty() && !IsId(key.id)) {
@@ -229,20 +263,21 @@ absl::StatusOr<std::vector<std::string>> AccessKeys::ChainEndingIn(const std::st
 }
 
 absl::StatusOr<std::vector<AccessKey>> AccessKeys::ListCreatedBy(const std::string& id) {
-  ASSIGN_OR_RETURN(std::vector<Stored> all, ReadAll());
   std::vector<AccessKey> keys;
-  for (Stored& stored : all) {
-    if (std::ranges::count(stored.creators, id) > 0) keys.push_back(std::move(stored.key));
-  }
+  RETURN_IF_ERROR(ForEachKey(client_, [&](const std::string&, const auto& sealed) -> absl::Status {
+    if (!sealed.ok() || !std::ranges::contains(sealed->creators, id)) return absl::OkStatus();
+    ASSIGN_OR_RETURN(keys.emplace_back(), UnsealKey(*sealed, sealing_keys_));
+    return absl::OkStatus();
+  }));
   return keys;
 }
 
 absl::StatusOr<std::map<std::string, std::vector<std::string>>> AccessKeys::ListCreators() {
-  ASSIGN_OR_RETURN(std::vector<Stored> all, ReadAll());
   std::map<std::string, std::vector<std::string>> creators;
-  for (Stored& stored : all) {
-    if (!stored.creators.empty()) creators[stored.key.id] = std::move(stored.creators);
-  }
+  RETURN_IF_ERROR(ForEachKey(client_, [&creators](const std::string& id, const auto& sealed) {
+    if (sealed.ok() && !sealed->creators.empty()) creators[id] = sealed->creators;
+    return absl::OkStatus();
+  }));
   return creators;
 }
 
@@ -316,22 +351,17 @@ absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::s
     }
     return true;
   };
-  ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_fit));
   std::vector<Stored> keys;
-  for (const auto& [id, record] : records) {
-    if (!IsAdoptedName(id)) continue;
-    absl::StatusOr<Stored> stored = Open(id, record.text, record.generation);
-    if (absl::IsDataLoss(stored.status())) {
-      if (user == nullptr || user->empty() || !of_user.contains(id)) continue;
+  const auto add = [&](const std::string& id, const auto& sealed) -> absl::Status {
+    if (sealed.ok() && (user == nullptr || sealed->key.user == *user)) {
+      ASSIGN_OR_RETURN(keys.emplace_back().key, UnsealKey(*sealed, sealing_keys_));
+    } else if (!sealed.ok() && user != nullptr && !user->empty() && of_user.contains(id)) {
       // It may become readable again, so it has to be removed with its user.
-      stored = Stored();
-      stored->key.id = id;
-      stored->key.user = *user;
-      stored->key.disabled = true;
+      keys.emplace_back().key = {.id = id, .user = *user, .disabled = true};
     }
-    RETURN_IF_ERROR(stored.status());
-    if (user == nullptr || stored->key.user == *user) keys.push_back(*std::move(stored));
-  }
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ForEachKey(client_, add, may_fit));
   return keys;
 }
 
@@ -405,17 +435,9 @@ absl::StatusOr<AccessKeys::Stored> AccessKeys::Read(const std::string& id) {
 
 absl::StatusOr<AccessKeys::Stored> AccessKeys::Open(const std::string& id, const std::string& text,
                                                     uint64_t generation) {
-  Stored stored;
-  stored.generation = generation;
-  std::optional<std::string> sealed_secret;
-  ASSIGN_OR_RETURN(stored.key, Decode(id, text, sealed_secret, stored.creators));
-  if (sealed_secret.has_value()) {
-    std::string bytes;
-    absl::Base64Unescape(*sealed_secret, &bytes);
-    ASSIGN_OR_RETURN(const auto opened, sealing_keys_.Open(SealingContext(id), bytes));
-    stored.key.secret = opened.has_value() ? opened->plain : "";
-    if (opened.has_value()) stored.sealed_with = opened->key;
-  }
+  ASSIGN_OR_RETURN(const SealedKey sealed, Decode(id, text));
+  Stored stored{.generation = generation, .creators = sealed.creators};
+  ASSIGN_OR_RETURN(stored.key, UnsealKey(sealed, sealing_keys_, &stored.sealed_with));
   return stored;
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "catalog/records/decoded_records.h"
 #include "catalog/records/identity_checks.h"
 #include "catalog/records/records.h"
 #include "common/base/status_macros.h"
@@ -121,14 +122,15 @@ absl::StatusOr<NamedPolicy> NamedPolicies::Find(absl::string_view name) {
 }
 
 absl::StatusOr<std::vector<NamedPolicy>> NamedPolicies::List() {
-  ASSIGN_OR_RETURN(const auto stored, PolicyRecords(client_).ReadAll());
+  static auto* const decoded = new DecodedRecords(kNamedPolicyDirectory);
   std::vector<NamedPolicy> policies;
-  for (const auto& [name, record] : stored) {
-    if (auto one = DecodePolicy(name, record); one.ok()) policies.push_back(*std::move(one));
-  }
-  for (const BuiltInPolicy& built_in : kBuiltInPolicies) {
-    if (!stored.contains(std::string(built_in.name))) policies.push_back(PolicyOf(built_in));
-  }
+  std::vector<BuiltInPolicy> not_hidden(std::begin(kBuiltInPolicies), std::end(kBuiltInPolicies));
+  const auto add = [&](const std::string& name, const absl::StatusOr<NamedPolicy>& policy) {
+    if (policy.ok()) policies.push_back(*policy);
+    std::erase_if(not_hidden, [&name](const BuiltInPolicy& one) { return one.name == name; });
+  };
+  RETURN_IF_ERROR(decoded->ForEach<absl::StatusOr<NamedPolicy>>(client_, DecodePolicy, add));
+  for (const BuiltInPolicy& built_in : not_hidden) policies.push_back(PolicyOf(built_in));
   std::ranges::sort(policies, {}, &NamedPolicy::name);
   return policies;
 }

@@ -27,7 +27,7 @@ struct NamedPolicy {
 absl::Status ValidatePolicyName(absl::string_view name);
 
 // The cluster's named policies: one small object each, below kReservedPrefix. A stored policy hides the built-in
-// one with its name. Nothing is cached. Thread-safe. Failure: Client's, and NOT_FOUND.
+// one with its name. Every read is current. Thread-safe. Failure: Client's, and NOT_FOUND.
 class NamedPolicies {
  public:
   explicit NamedPolicies(Client& client) : client_(client) {}

@@ -11,8 +11,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/identity/access_keys.h"
+#include "catalog/records/decoded_records.h"
 #include "catalog/records/envelope.h"
 #include "catalog/records/identity_checks.h"
+#include "catalog/records/parallel_calls.h"
 #include "catalog/records/records.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -222,13 +224,10 @@ absl::StatusOr<User> Users::Find(const std::string& name) {
 }
 
 absl::StatusOr<std::vector<User>> Users::List() {
-  ASSIGN_OR_RETURN(const auto stored, UserRecords(client_).ReadAll());
-  std::vector<User> users;
-  for (const auto& [name, record] : stored) {
-    if (!CanBeUser(name)) continue;
-    if (auto user = DecodeUser(name, record); user.ok()) users.push_back(*std::move(user));
-  }
-  return users;
+  static auto* const decoded = new DecodedRecords(kUserDirectory);
+  return decoded->ListSound<User>(client_, [](const std::string& name, const auto& record) {
+    return CanBeUser(name) ? DecodeUser(name, record) : NoSuchUser(name);
+  });
 }
 
 absl::StatusOr<User> Users::Change(const std::string& name,
@@ -267,11 +266,10 @@ absl::Status Users::Write(const User& user) {
 absl::Status Users::RemoveKeys(const std::string& name) {
   AccessKeys keys(client_);
   ASSIGN_OR_RETURN(const std::vector<AccessKey> all, keys.ListOf(name));
-  for (const AccessKey& key : all) {
-    const absl::Status status = keys.Remove(key.id);
-    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
-  }
-  return absl::OkStatus();
+  return CallInParallel(all.size(), [&](int i) {
+    const absl::Status status = keys.Remove(all[i].id);
+    return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  });
 }
 
 namespace {
@@ -393,12 +391,8 @@ absl::StatusOr<UserGroup> UserGroups::Find(absl::string_view name) {
 }
 
 absl::StatusOr<std::vector<UserGroup>> UserGroups::List() {
-  ASSIGN_OR_RETURN(const auto stored, GroupRecords(client_).ReadAll());
-  std::vector<UserGroup> groups;
-  for (const auto& [name, record] : stored) {
-    if (auto group = DecodeGroup(name, record); group.ok()) groups.push_back(*std::move(group));
-  }
-  return groups;
+  static auto* const decoded = new DecodedRecords(kUserGroupDirectory);
+  return decoded->ListSound<UserGroup>(client_, DecodeGroup);
 }
 
 absl::Status UserGroups::Remove(const std::string& name) {

@@ -50,7 +50,7 @@ bool CanBeUser(absl::string_view name);
 // INVALID_ARGUMENT for a name, display name or email address that Users::Create refuses.
 absl::Status ValidateUser(const User& user);
 
-// The cluster's users: one small object each, below kReservedPrefix, as JSON. Nothing is cached.
+// The cluster's users: one small object each, below kReservedPrefix, as JSON. Every read is current.
 // Thread-safe. Failure: Client's, and NOT_FOUND for a user who does not exist.
 class Users {
  public:
@@ -115,7 +115,7 @@ struct UserGroup {
 // INVALID_ARGUMENT unless it is one line of 1 to 128 bytes without commas.
 absl::Status ValidateGroupName(absl::string_view name);
 
-// The cluster's groups of users: one small object each, below kReservedPrefix. Nothing is cached.
+// The cluster's groups of users: one small object each, below kReservedPrefix. Every read is current.
 // Thread-safe. Failure: Client's, and NOT_FOUND.
 class UserGroups {
  public:

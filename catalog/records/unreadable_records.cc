@@ -17,6 +17,7 @@
 #include "catalog/keys/auto_encryption.h"
 #include "catalog/keys/key_ring_store.h"
 #include "catalog/objects/object_facts.h"
+#include "catalog/records/decoded_records.h"
 #include "catalog/records/envelope.h"
 #include "catalog/records/identity_checks.h"
 #include "catalog/records/records.h"
@@ -208,26 +209,30 @@ std::vector<v1::Finding> FindUnreadableRecords(client::Client& client,
     return kind != nullptr &&
            (++counts[kind] <= kRecordsAlwaysReadMax || IsSuspiciousRecord(object));
   };
-  auto records = client::Records(client).ReadAll(wanted, cancel);
-  if (absl::IsPermissionDenied(records.status())) {
-    counts.clear();
-    const auto is_public = [&wanted](const v1::ObjectInfo& object) {
-      return wanted(object) &&
-             client::KindOfRecord(object.key())->secrets == client::RecordKind::Secrets::kNone;
-    };
-    records = client::Records(client).ReadAll(is_public, cancel);
-  }
-  if (!records.ok()) return findings;
-  for (const auto& [key, record] : *records) {
-    absl::Status problem = record.unreadable;
-    problem.Update(CheckRecordText(*client::KindOfRecord(key), key, record.text));
+  const auto check = [](const std::string& key, const client::Records::Record& record) {
+    return record.unreadable.ok() ? CheckRecordText(*client::KindOfRecord(key), key, record.text)
+                                  : record.unreadable;
+  };
+  const auto report = [&](const std::string& key, const absl::Status& problem) {
     if (!problem.ok()) {
       add(problem.message(), RecordRemedy(key, problem));
     } else if (oversized.contains(key)) {
       add(absl::StrCat("the record of ", client::RecordSubject(key), " is too large for backups"),
           {"shorten its settings. That of a deleted bucket expires by itself"});
     }
+  };
+  static auto* const checked = new client::DecodedRecords("");
+  absl::Status status = checked->ForEach<absl::Status>(client, check, report, wanted, cancel);
+  if (absl::IsPermissionDenied(status)) {
+    counts.clear();
+    findings.clear();
+    const auto is_public = [&wanted](const v1::ObjectInfo& object) {
+      return wanted(object) &&
+             client::KindOfRecord(object.key())->secrets == client::RecordKind::Secrets::kNone;
+    };
+    status = checked->ForEach<absl::Status>(client, check, report, is_public, cancel);
   }
+  if (!status.ok()) findings.clear();
   return findings;
 }
 

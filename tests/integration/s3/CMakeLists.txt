@@ -31,3 +31,4 @@ ballast_test(s3_request_memory_test LABEL integration SOURCES request_memory_tes
 ballast_test(s3_kept_ids_test LABEL integration SOURCES kept_ids_test.cc DEPS store_harness)
 ballast_test(s3_write_fence_test LABEL integration SOURCES write_fence_test.cc DEPS store_harness)
 ballast_test(s3_put_syncs_test LABEL integration SOURCES put_syncs_test.cc DEPS store_harness)
+ballast_test(s3_record_listings_test LABEL integration SOURCES record_listings_test.cc DEPS store_harness)
