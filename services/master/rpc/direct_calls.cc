@@ -48,6 +48,10 @@ std::shared_ptr<DirectCall> StartDirectCall(MasterService& service, const Method
   if (name == "ListUploads") return Start(service, call, &MasterService::ListUploads);
   if (name == "SetBucketRules") return Start(service, call, &MasterService::SetBucketRules);
   if (name == "RaiseWriteEpoch") return Start(service, call, &MasterService::RaiseWriteEpoch);
+  if (name == "ListServers") return Start(service, call, &MasterService::ListServers);
+  if (name == "GetMaintenance") return Start(service, call, &MasterService::GetMaintenance);
+  if (name == "CheckBalance") return Start(service, call, &MasterService::CheckBalance);
+  if (name == "GetGroupClock") return Start(service, call, &MasterService::GetGroupClock);
   if (name == "GetReplicationBacklog")
     return Start(service, call, &MasterService::GetReplicationBacklog);
   return nullptr;

@@ -236,8 +236,8 @@ void ReadVersions(const MasterMachine& machine, const v1::ListVersionsRequest& r
 
 void ReadUsage(const MasterMachine& machine, const v1::GetUsageRequest& request,
                v1::GetUsageResponse& response) {
-  for (const std::string& bucket : request.buckets())
-    *response.add_usage() = UsageOf(machine, bucket);
+  const std::vector<std::string> buckets(request.buckets().begin(), request.buckets().end());
+  for (v1::BucketUsage& usage : UsageOf(machine, buckets)) *response.add_usage() = std::move(usage);
   if (request.with_totals()) *response.mutable_totals() = TotalUsage(machine);
   response.set_shards(ListedShards(machine));
 }

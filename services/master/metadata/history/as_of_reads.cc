@@ -7,6 +7,7 @@
 #include <iterator>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -201,30 +202,48 @@ void SumRetained(const MasterMachine& machine, v1::GetHistoryResponse& response)
 void ReadHistory(const MasterMachine& machine, const v1::GetHistoryRequest& request,
                  uint64_t unix_ms, uint64_t default_window_ms, v1::GetHistoryResponse& response) {
   if (request.buckets().empty()) SumRetained(machine, response);
+  std::vector<UndoOwner> owners;
   for (const std::string& bucket : request.buckets()) {
-    const UndoOwner owner = UndoOwner::Parse(bucket);
-    v1::GetHistoryResponse::Bucket& sum = *response.add_buckets();
-    sum.set_window_ms(default_window_ms);
-    std::map<uint64_t, v1::GetHistoryResponse::SnapshotUsage> snapshots;
-    machine.ForEachShard([&](const Shard& shard) {
-      if (!shard.serving()) return;
+    owners.push_back(UndoOwner::Parse(bucket));
+    response.add_buckets()->set_window_ms(default_window_ms);
+  }
+  std::vector<std::map<uint64_t, v1::GetHistoryResponse::SnapshotUsage>> snapshots(owners.size());
+  machine.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving()) return;
+    const DeletedEntries::States& states = shard.deleted().states();
+    // It is the same for all buckets of which the shard has neither rules nor deleted entries.
+    std::optional<uint64_t> plain_from;
+    for (int i = 0; i < request.buckets_size(); ++i) {
+      const UndoOwner owner = owners[i];
+      v1::GetHistoryResponse::Bucket& sum = *response.mutable_buckets(i);
+      const mlog::BucketRules* const rules = shard.FindRules(owner.bucket);
+      const auto first = states.lower_bound(owner.bucket);
+      const bool is_plain =
+          rules == nullptr && (first == states.end() || first->second.bucket() != owner.bucket);
+      const uint64_t from = is_plain && plain_from.has_value()
+                                ? *plain_from
+                                : shard.UndoCompleteFrom(owner, unix_ms, default_window_ms);
+      sum.set_complete_from_unix_ms(std::max(sum.complete_from_unix_ms(), from));
+      if (is_plain) {
+        plain_from = from;
+        continue;
+      }
       sum.set_window_ms(shard.UndoWindowOf(owner).value_or(sum.window_ms()));
-      sum.set_complete_from_unix_ms(std::max(
-          sum.complete_from_unix_ms(), shard.UndoCompleteFrom(owner, unix_ms, default_window_ms)));
       for (const mlog::UndoState* const state : shard.deleted().StatesOf(owner)) {
         sum.set_deleted_entries(sum.deleted_entries() + state->restorable());
         sum.set_deleted_bytes(sum.deleted_bytes() + state->bytes());
       }
-      const mlog::BucketRules* const rules = shard.FindRules(bucket);
-      if (rules == nullptr) return;
+      if (rules == nullptr || owner.bucket != request.buckets(i)) continue;
       for (const mlog::Snapshots::Snapshot& snapshot : rules->snapshots().snapshots()) {
-        v1::GetHistoryResponse::SnapshotUsage& usage = snapshots[snapshot.id()];
+        v1::GetHistoryResponse::SnapshotUsage& usage = snapshots[i][snapshot.id()];
         usage.set_id(snapshot.id());
         usage.set_versions(usage.versions() + snapshot.held_versions());
         usage.set_bytes(usage.bytes() + snapshot.held_bytes());
       }
-    });
-    for (auto& [id, usage] : snapshots) *sum.add_snapshots() = std::move(usage);
+    }
+  });
+  for (int i = 0; i < request.buckets_size(); ++i) {
+    for (auto& [id, usage] : snapshots[i]) *response.mutable_buckets(i)->add_snapshots() = usage;
   }
 }
 

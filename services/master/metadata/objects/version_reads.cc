@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/match.h"
 #include "common/base/status_macros.h"
 #include "common/types/objects/buckets.h"
@@ -147,22 +148,42 @@ PageReader PlanVersionPages(const MasterMachine& machine, const v1::ListVersions
   };
 }
 
-v1::BucketUsage UsageOf(const MasterMachine& machine, const std::string& bucket) {
-  v1::BucketUsage sum;
+std::vector<v1::BucketUsage> UsageOf(const MasterMachine& machine,
+                                     const std::vector<std::string>& buckets) {
+  absl::flat_hash_map<absl::string_view, v1::BucketUsage> sums;
+  for (const std::string& bucket : buckets) sums.try_emplace(bucket);
+  // Walks the smaller side, since most shards have nothing of a small bucket.
+  const auto add = [&sums](const ObjectTable& table, const auto& add_one) {
+    if (table.counts().usage.size() > sums.size()) {
+      for (auto& [bucket, sum] : sums) add_one(table.UsageOf(bucket), sum);
+      return;
+    }
+    for (const auto& [bucket, usage] : table.counts().usage) {
+      if (const auto sum = sums.find(bucket); sum != sums.end()) add_one(usage, sum->second);
+    }
+  };
   machine.ForEachShard([&](const Shard& shard) {
     if (!shard.serving()) return;
-    const TableUsage objects = shard.objects().UsageOf(bucket);
-    const TableUsage versions = shard.versions().records().UsageOf(bucket);
-    sum.set_objects(sum.objects() + objects.records);
-    sum.set_object_bytes(sum.object_bytes() + objects.bytes);
-    sum.set_noncurrent_versions(sum.noncurrent_versions() + versions.records - versions.markers);
-    sum.set_noncurrent_bytes(sum.noncurrent_bytes() + versions.bytes);
-    sum.set_delete_markers(sum.delete_markers() + versions.markers);
-    const DraftTable::UploadUsage open = shard.drafts().UploadsOf(bucket);
-    sum.set_uploads(sum.uploads() + open.uploads);
-    sum.set_upload_bytes(sum.upload_bytes() + open.part_bytes);
+    add(shard.objects(), [](const TableUsage& objects, v1::BucketUsage& sum) {
+      sum.set_objects(sum.objects() + objects.records);
+      sum.set_object_bytes(sum.object_bytes() + objects.bytes);
+    });
+    add(shard.versions().records(), [](const TableUsage& versions, v1::BucketUsage& sum) {
+      sum.set_noncurrent_versions(sum.noncurrent_versions() + versions.records - versions.markers);
+      sum.set_noncurrent_bytes(sum.noncurrent_bytes() + versions.bytes);
+      sum.set_delete_markers(sum.delete_markers() + versions.markers);
+    });
+    if (shard.drafts().upload_count() == 0) return;
+    for (auto& [bucket, sum] : sums) {
+      const DraftTable::UploadUsage open = shard.drafts().UploadsOf(std::string(bucket));
+      sum.set_uploads(sum.uploads() + open.uploads);
+      sum.set_upload_bytes(sum.upload_bytes() + open.part_bytes);
+    }
   });
-  return sum;
+  std::vector<v1::BucketUsage> usage;
+  usage.reserve(buckets.size());
+  for (const std::string& bucket : buckets) usage.push_back(sums[bucket]);
+  return usage;
 }
 
 v1::UsageTotals TotalUsage(const MasterMachine& machine) {

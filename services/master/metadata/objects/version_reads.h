@@ -26,7 +26,9 @@ using PageReader =
 // The request outlives the reader, and the reader its pages.
 PageReader PlanVersionPages(const MasterMachine& machine, const v1::ListVersionsRequest& request);
 
-v1::BucketUsage UsageOf(const MasterMachine& machine, const std::string& bucket);
+// In the order of `buckets`.
+std::vector<v1::BucketUsage> UsageOf(const MasterMachine& machine,
+                                     const std::vector<std::string>& buckets);
 // From counters and drafts; it reads no object.
 v1::UsageTotals TotalUsage(const MasterMachine& machine);
 

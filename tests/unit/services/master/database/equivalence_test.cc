@@ -220,8 +220,8 @@ TEST_P(EquivalenceTest, ListingsAndUsageAreTheSame) {
   }
   EXPECT_GT(listed_max, 50u);
   EXPECT_GT(planned, 1000u);
-  EXPECT_GT(UsageOf(stored_, "b").delete_markers(), 0u);
-  EXPECT_EQ(UsageOf(stored_, "b").DebugString(), UsageOf(memory_, "b").DebugString());
+  EXPECT_GT(UsageOf(stored_, {"b"})[0].delete_markers(), 0u);
+  EXPECT_EQ(UsageOf(stored_, {"b"})[0].DebugString(), UsageOf(memory_, {"b"})[0].DebugString());
   EXPECT_TRUE(ImagesOf(stored_) == ImagesOf(memory_));
 }
 

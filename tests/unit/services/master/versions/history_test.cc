@@ -313,7 +313,7 @@ TEST_F(HistoryTest, UsageCountsVersionsAndParts) {
   }
   for (int round = 0; round < 2; ++round, Reload()) {
     EXPECT_EQ(
-        testing::MessageText(UsageOf(machine, "b")),
+        testing::MessageText(UsageOf(machine, {"b"})[0]),
         "objects: 1 object_bytes: 3 noncurrent_versions: 1 noncurrent_bytes: 2 delete_markers: 1 "
         "uploads: 1 upload_bytes: 70");
   }
