@@ -286,15 +286,18 @@ Json ToJson(const Message& message) {
   const google::protobuf::Reflection& from = *message.GetReflection();
   const google::protobuf::Descriptor& type = *message.GetDescriptor();
   Json json = Json::object();
+  // Json's own insertion searches all members, and copies them when it grows.
+  auto& members = json.get_ref<Json::object_t&>();
+  members.reserve(type.field_count());
   for (int i = 0; i < type.field_count(); ++i) {
     const Field& field = *type.field(i);
     if (field.is_repeated()) {
-      Json& values = json[std::string(field.name())] = Json::array();
+      Json& values = members.emplace_back(field.name(), Json::array()).second;
       for (int n = 0; n < from.FieldSize(message, &field); ++n) {
         values.push_back(FieldToJson(message, field, n));
       }
     } else if (!field.has_presence() || from.HasField(message, &field)) {
-      json[std::string(field.name())] = FieldToJson(message, field, 0);
+      members.emplace_back(field.name(), FieldToJson(message, field, 0));
     }
   }
   return json;

@@ -238,6 +238,7 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
             .may_change_reserved_keys = requester.grant.role != api::Access::ROLE_CLIENT,
             .tracer = &router_.tracer()};
   call.reach = reach;
+  call.is_brief = requester.is_brief;
   call.key_ring = &router_.encryption().ring();
   call.configuration = router_.configuration();
   call.endpoint = &router_.options();

@@ -31,6 +31,7 @@ struct Requester {
   std::optional<absl::Duration> controller_timeout;  // absent: `timeout`
   // Asked now and then during a stream, which ends with its error. May be null.
   std::function<absl::Status()> recheck;
+  bool is_brief = false;  // see Call
   // For the audit log.
   std::string request_id;
   std::string access_key_id;

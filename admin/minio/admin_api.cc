@@ -260,6 +260,7 @@ void AdminApi::Handle(const s3::Request& request, s3::Response& response) const 
                                              service_.router().NextRequestId()),
                     .host = request.Get("host"),
                     .uptime = RealClock().SteadyNow() - started_};
+  exchange.requester.is_brief = true;
   response.AddHeader("Server", "Ballast");
   response.AddHeader("x-amz-request-id", exchange.requester.request_id);
   response.AddHeader("Cache-Control", "no-store");

@@ -75,13 +75,18 @@ absl::StatusOr<api::ListBucketsResponse> ListBuckets(Call& call,
   std::vector<std::string> names;
   names.reserve(buckets.size());
   for (const s3::Bucket& bucket : buckets) names.push_back(bucket.name);
-  ASSIGN_OR_RETURN(const auto usage, client::Versions(call.client, &call.cancel).Usage(names));
-  api::ListBucketsResponse response;
-  ASSIGN_OR_RETURN(const auto history, client::History(call.client, &call.cancel).Get(names));
-  for (size_t i = 0; i < buckets.size(); ++i) {
-    api::Bucket& message = *response.add_buckets() = BucketMessage(buckets[i], usage[i]);
-    *message.mutable_undo() = UndoStateOf(buckets[i], history[i]);
+  // MinIO's API shows the usage of all buckets, or the settings of one.
+  std::vector<v1::BucketUsage> usage(buckets.size());
+  if (!call.is_brief || request.bucket().empty()) {
+    ASSIGN_OR_RETURN(usage, client::Versions(call.client, &call.cancel).Usage(names));
   }
+  api::ListBucketsResponse response;
+  for (size_t i = 0; i < buckets.size(); ++i)
+    *response.add_buckets() = BucketMessage(buckets[i], usage[i]);
+  if (call.is_brief && request.bucket().empty()) return response;
+  ASSIGN_OR_RETURN(const auto history, client::History(call.client, &call.cancel).Get(names));
+  for (int i = 0; i < response.buckets_size(); ++i)
+    *response.mutable_buckets(i)->mutable_undo() = UndoStateOf(buckets[i], history[i]);
   return response;
 }
 

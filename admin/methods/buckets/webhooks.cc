@@ -172,7 +172,10 @@ absl::StatusOr<api::ListWebhooksResponse> ListWebhooks(Call& call,
                                                        const api::ListWebhooksRequest&) {
   s3::Webhooks webhooks(call.client);
   ASSIGN_OR_RETURN(const std::vector<std::string> names, webhooks.Names());
-  ASSIGN_OR_RETURN(auto uses, FindWebhookUses(call));
+  std::map<std::string, WebhookUse> uses;
+  if (!call.is_brief) {
+    ASSIGN_OR_RETURN(uses, FindWebhookUses(call));
+  }
   api::ListWebhooksResponse response;
   for (const std::string& name : names) {
     const absl::StatusOr<s3::Webhook> read = webhooks.Describe(name);

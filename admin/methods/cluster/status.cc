@@ -35,6 +35,7 @@
 #include "client/admin/member_status.h"
 #include "client/admin/redundancy.h"
 #include "client/backup/save.h"
+#include "client/health/capacity.h"
 #include "client/health/findings.h"
 #include "client/master/grpc_master_api.h"
 #include "client/public/cluster_status.h"
@@ -195,6 +196,12 @@ void AddFenceNotice(Call& call, api::GetStatusResponse& status) {
 // Each call waits its turn at a busy master, so independent parts run at the same time.
 absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatusRequest&) {
   ASSIGN_OR_RETURN(client::ClusterStatus status, call.client.Status(&call.cancel));
+  if (call.is_brief) {
+    const auto groups = client::GetMaintenance(call.client, status, &call.cancel);
+    api::GetStatusResponse response = StatusResponse(status, groups, nullptr);
+    *response.mutable_capacity() = client::MeasureCapacity(status, groups);
+    return response;
+  }
   const bool serves = client::CheckServing(status).ok();
   std::vector<StatusPart> parts;
   if (serves) {

@@ -50,8 +50,9 @@ constexpr char kUnnamedKey[] = "\x01";
 
 // One BUCKET or BUCKET/KEY that matches each resource of the policy.
 std::vector<std::string> SampleResources(const std::string& policy, const std::string& account) {
-  const auto document = nlohmann::json::parse(policy, nullptr, /*allow_exceptions=*/false);
   std::vector<std::string> samples;
+  if (policy.empty()) return samples;  // the parser would take long to describe the error
+  const auto document = nlohmann::json::parse(policy, nullptr, /*allow_exceptions=*/false);
   if (!document.is_object()) return samples;
   for (const nlohmann::json& value : document.flatten()) {
     if (!value.is_string()) continue;
@@ -160,8 +161,11 @@ bool MayCreateBuckets(const iam::Principal& principal, absl::Time now) {
 bool IsPublicBucket(const Bucket& bucket, absl::Time now) {
   if (bucket.access == nullptr) return false;
   const iam::BucketAccess& access = *bucket.access;
-  return (access.policy != nullptr && access.policy->is_public && !access.block.restrict_policy) ||
-         !EffectiveRights(iam::Principal(), "", {bucket}, now).empty();
+  if (access.policy != nullptr && access.policy->is_public && !access.block.restrict_policy)
+    return true;
+  const iam::Principal anonymous;
+  return iam::BucketSieve(anonymous).Passes(bucket.name, access) &&
+         !EffectiveRights(anonymous, "", {bucket}, now).empty();
 }
 
 }  // namespace ballast::s3

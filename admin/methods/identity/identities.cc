@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,14 +39,22 @@
 namespace ballast::admin {
 namespace {
 
+std::string AccountIdOf(const client::User& user) {
+  return s3::iam::AccountId(user.name, user.incarnation);
+}
+
+// The names of the buckets, by the AccountId of their owner.
+std::map<std::string, std::vector<std::string>> BucketsByOwner(
+    const std::vector<s3::Bucket>& buckets) {
+  std::map<std::string, std::vector<std::string>> names;
+  for (const s3::Bucket& bucket : buckets)
+    names[std::string(s3::OwnerOf(bucket))].push_back(bucket.name);
+  return names;
+}
+
 std::vector<std::string> BucketsOf(const std::vector<s3::Bucket>& buckets,
                                    const client::User& user) {
-  const std::string id = s3::iam::AccountId(user.name, user.incarnation);
-  std::vector<std::string> names;
-  for (const s3::Bucket& bucket : buckets) {
-    if (s3::OwnerOf(bucket) == id) names.push_back(bucket.name);
-  }
-  return names;
+  return BucketsByOwner(buckets)[AccountIdOf(user)];
 }
 
 // Whether the user can have a primary key with this secret.
@@ -93,7 +102,7 @@ api::User UserMessage(const client::User& user) {
 // A user whose policies cannot be read is still shown.
 api::User EvaluatedUserMessage(Call& call, const client::User& user) {
   api::User message = UserMessage(user);
-  if (user.disabled) return message;
+  if (user.disabled || call.is_brief) return message;
   if (const auto principal = s3::Rights(call.client).PrincipalOf(user); principal.ok()) {
     message.set_may_create_buckets(s3::MayCreateBuckets(*principal, RealClock().WallNow()));
   }
@@ -117,8 +126,9 @@ absl::StatusOr<api::User> CreateUser(Call& call, const api::CreateUserRequest& r
 
 absl::StatusOr<api::User> GetUser(Call& call, const api::GetUserRequest& request) {
   ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(request.name()));
-  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
   api::User message = EvaluatedUserMessage(call, user);
+  if (call.is_brief) return message;
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
   for (const std::string& name : BucketsOf(buckets, user)) message.add_buckets(name);
   return message;
 }
@@ -162,13 +172,17 @@ absl::StatusOr<api::User> SetUserLimits(Call& call, const api::SetUserLimitsRequ
 
 absl::StatusOr<api::ListUsersResponse> ListUsers(Call& call, const api::ListUsersRequest& request) {
   ASSIGN_OR_RETURN(const std::vector<client::User> users, client::Users(call.client).List());
-  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
+  std::vector<s3::Bucket> buckets;
+  if (!call.is_brief) {
+    ASSIGN_OR_RETURN(buckets, s3::Buckets(call.client).List());
+  }
+  auto owned = BucketsByOwner(buckets);
   s3::Rights accounts(call.client);
   api::ListUsersResponse response;
   response.set_bucket_count(buckets.size());
   for (const client::User& user : users) {
     api::User& message = *response.add_users() = UserMessage(user);
-    for (const std::string& name : BucketsOf(buckets, user)) message.add_buckets(name);
+    for (const std::string& name : owned[AccountIdOf(user)]) message.add_buckets(name);
     if (request.omit_rights() || user.disabled) continue;
     const absl::StatusOr<s3::iam::Principal> principal = accounts.PrincipalOf(user);
     if (client::IsUnreadableRecord(principal.status())) continue;
@@ -227,7 +241,7 @@ absl::StatusOr<api::AssignBucketResponse> AssignBucket(Call& call,
   std::string owner = request.user();
   if (owner != s3::iam::kStoreAccount) {
     ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(owner));
-    owner = s3::iam::AccountId(user.name, user.incarnation);
+    owner = AccountIdOf(user);
   }
   bool publishes = false;
   RETURN_IF_ERROR(s3::Buckets(call.client).TryChange(request.bucket(), [&](s3::Bucket& bucket) {

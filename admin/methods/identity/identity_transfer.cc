@@ -22,6 +22,7 @@
 #include "catalog/documents/interim_policy.h"
 #include "catalog/documents/setting_plan.h"
 #include "catalog/policy/grants.h"
+#include "catalog/records/parallel_calls.h"
 #include "catalog/records/records.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
@@ -93,7 +94,8 @@ absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
       return call.cancel.cancelled() ? absl::CancelledError("the import was interrupted")
                                      : absl::OkStatus();
     };
-    RETURN_IF_ERROR(WriteIdentities(call.client, plan.changes, stored, go_on));
+    RETURN_IF_ERROR(
+        WriteIdentities(call.client, plan.changes, stored, go_on, client::kParallelCallsMax));
   }
   return std::move(plan.report);
 }
@@ -188,39 +190,40 @@ absl::StatusOr<UnreadableIdentities> DisableUsersOfUnreadable(client::Client& cl
 
 absl::Status WriteIdentities(client::Client& client, const api::Identities& changes,
                              const StoredIdentities& stored,
-                             absl::FunctionRef<absl::Status()> go_on) {
-  for (const auto& entry : changes.policies()) {
-    RETURN_IF_ERROR(go_on());
-    RETURN_IF_ERROR(client::NamedPolicies(client).Put(entry.name(), entry.policy()).status());
-  }
-  for (const auto& entry : changes.groups()) {
-    RETURN_IF_ERROR(go_on());
+                             absl::FunctionRef<absl::Status()> go_on, size_t writers_max) {
+  const auto write_each = [&](int count, absl::FunctionRef<absl::Status(int)> write) {
+    const auto write_one = [&](int i) -> absl::Status {
+      RETURN_IF_ERROR(go_on());
+      return write(i);
+    };
+    return client::CallInParallel(count, write_one, writers_max);
+  };
+  RETURN_IF_ERROR(write_each(changes.policies_size(), [&](int i) {
+    const auto& entry = changes.policies(i);
+    return client::NamedPolicies(client).Put(entry.name(), entry.policy()).status();
+  }));
+  RETURN_IF_ERROR(write_each(changes.groups_size(), [&](int i) {
+    const auto& entry = changes.groups(i);
     const auto change = [&entry](client::UserGroup& group) { ApplyEntry(entry, group); };
-    RETURN_IF_ERROR(
-        client::UserGroups(client).Change(entry.name(), /*create=*/true, change).status());
-  }
-  for (const std::string& id : changes.removed_users().names()) {
-    RETURN_IF_ERROR(go_on());
-    RETURN_IF_ERROR(
-        client::RemovedUsers(client).Add(std::string(s3::iam::NameOfAccount(id)),
-                                         {.incarnation = s3::iam::IncarnationOfAccount(id)}));
-  }
+    return client::UserGroups(client).Change(entry.name(), /*create=*/true, change).status();
+  }));
+  RETURN_IF_ERROR(write_each(changes.removed_users().names_size(), [&](int i) {
+    const std::string& id = changes.removed_users().names(i);
+    return client::RemovedUsers(client).Add(std::string(s3::iam::NameOfAccount(id)),
+                                            {.incarnation = s3::iam::IncarnationOfAccount(id)});
+  }));
   std::set<std::string> key_holders;
   for (const auto& [id, key] : stored.keys) key_holders.insert(key.user);
   client::Users users(client);
-  for (const auto& entry : changes.users()) {
-    RETURN_IF_ERROR(go_on());
-    RETURN_IF_ERROR(WriteUser(users, entry, stored.users.contains(entry.name()),
-                              key_holders.contains(entry.name())));
-  }
+  RETURN_IF_ERROR(write_each(changes.users_size(), [&](int i) {
+    const auto& entry = changes.users(i);
+    return WriteUser(users, entry, stored.users.contains(entry.name()),
+                     key_holders.contains(entry.name()));
+  }));
   // After the users, because a mapping lets them log in unless they are disabled.
   RETURN_IF_ERROR(WriteMappingEntries(client, changes.ldap()));
   client::AccessKeys keys(client);
-  for (const auto& entry : changes.keys()) {
-    RETURN_IF_ERROR(go_on());
-    RETURN_IF_ERROR(WriteKey(keys, entry));
-  }
-  return absl::OkStatus();
+  return write_each(changes.keys_size(), [&](int i) { return WriteKey(keys, changes.keys(i)); });
 }
 
 void AddIdentityTransferMethods(Handlers& handlers) {

@@ -28,10 +28,10 @@ absl::StatusOr<UnreadableIdentities> DisableUsersOfUnreadable(client::Client& cl
                                                               StoredIdentities& stored);
 
 // Writes an IdentityPlan's changes, in an order in which no key works before all that restricts it is stored. An error of
-// `go_on` stops it between two entries.
+// `go_on` stops it between two entries. Up to `writers_max` threads write entries of one kind, and call `go_on`.
 absl::Status WriteIdentities(client::Client& client, const api::Identities& changes,
                              const StoredIdentities& stored,
-                             absl::FunctionRef<absl::Status()> go_on);
+                             absl::FunctionRef<absl::Status()> go_on, size_t writers_max = 1);
 
 // Identities in the records of their origin. Pure.
 

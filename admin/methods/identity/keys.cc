@@ -25,6 +25,7 @@
 #include "catalog/policy/evaluator.h"
 #include "catalog/policy/grants.h"
 #include "catalog/protocol/s3_error.h"
+#include "catalog/records/parallel_calls.h"
 #include "catalog/records/records.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -40,6 +41,8 @@ namespace ballast::admin {
 namespace {
 
 constexpr size_t kOwnKeysMax = 1000;
+// Fewer keys are evaluated sooner than a thread starts.
+constexpr size_t kListedKeysPerThread = 16;
 
 // `user` is empty for the store's own account.
 absl::Status CheckMayManage(const Call& call, const Message& request, const std::string& user) {
@@ -159,6 +162,27 @@ absl::Status CheckOwnChange(const Call& call, const client::AccessKey& before,
              : absl::PermissionDeniedError("a key cannot change itself or its user's primary key");
 }
 
+// Whether the key can give any right to another.
+bool CanAdminister(const Call& call, s3::Rights& rights, const client::AccessKey& key) {
+  if (key.secret.empty()) return false;
+  const absl::StatusOr<s3::iam::Principal> principal =
+      rights.IdentifyKey(key, RealClock().WallNow());
+  if (!principal.ok()) return false;
+  return KeyOf(*principal) == api::Access::KEY_UNRESTRICTED ||
+         (!principal->narrowed() &&
+          s3::iam::EvaluateAdmin(*principal, "admin:*", call.grant.context).allowed);
+}
+
+// Whether the caller can administer the store after `change`, which needs no listing.
+bool CallerRemains(Call& call, absl::FunctionRef<void(client::AccessKey&)> change) {
+  if (KeyBehindCall(call).empty()) return true;
+  absl::StatusOr<client::AccessKey> own = client::AccessKeys(call.client).Get(KeyBehindCall(call));
+  if (!own.ok()) return false;
+  change(*own);
+  s3::Rights rights(call.client);
+  return CanAdminister(call, rights, *own);
+}
+
 // What removing and disabling a key have in common. The caller's own key may stop working meanwhile.
 class Revocation {
  public:
@@ -183,6 +207,9 @@ class Revocation {
   }
 
   absl::Status CheckNoLockOut() const {
+    // The caller's key is never among the created ones, so it decides the usual case without their listing.
+    const auto revoke = [this](client::AccessKey& key) { key.disabled |= key.id == id_; };
+    if (CallerRemains(call_, revoke)) return absl::OkStatus();
     std::set<std::string> ids = {id_};
     ASSIGN_OR_RETURN(const std::vector<client::AccessKey> created, ListCreated());
     for (const client::AccessKey& key : created) ids.insert(key.id);
@@ -300,7 +327,10 @@ absl::StatusOr<std::vector<client::AccessKey>> RequestedKeys(Call& call,
 
 absl::StatusOr<api::ListKeysResponse> ListKeys(Call& call, const api::ListKeysRequest& request) {
   ASSIGN_OR_RETURN(const std::vector<client::AccessKey> keys, RequestedKeys(call, request));
-  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
+  std::vector<s3::Bucket> buckets;
+  if (!call.is_brief) {
+    ASSIGN_OR_RETURN(buckets, s3::Buckets(call.client).List());
+  }
   s3::Rights accounts(call.client);
   const absl::Time now = RealClock().WallNow();
   std::map<std::string, std::vector<std::string>> creators;
@@ -312,16 +342,22 @@ absl::StatusOr<api::ListKeysResponse> ListKeys(Call& call, const api::ListKeysRe
   for (const client::AccessKey& key : keys) {
     api::AccessKey& message = *response.add_keys() = KeyMessage(key, /*with_secret=*/false);
     for (const std::string& id : creators[key.id]) message.mutable_creators()->add_names(id);
-    if (request.omit_rights()) continue;
-    const absl::StatusOr<s3::iam::Principal> principal = accounts.IdentifyKey(key, now);
+  }
+  if (request.omit_rights()) return response;
+  const auto add_rights = [&](int i) {
+    const absl::StatusOr<s3::iam::Principal> principal = accounts.IdentifyKey(keys[i], now);
     // An expired or disabled key, or one of a removed user, may do nothing.
     if (principal.ok()) {
-      s3::AddRightsMessages(*principal, buckets, now, *message.mutable_rights());
+      s3::AddRightsMessages(*principal, buckets, now, *response.mutable_keys(i)->mutable_rights());
     } else if (s3::ErrorOf(principal.status()).http_status >= 500 &&
                !client::IsUnreadableRecord(principal.status())) {
       return principal.status();
     }
-  }
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(client::CallInParallel(
+      keys.size(), add_rights,
+      std::min(1 + keys.size() / kListedKeysPerThread, client::kParallelCallsMax)));
   return response;
 }
 
@@ -357,21 +393,6 @@ void AddKeyMethods(Handlers& handlers) {
   handlers.Add(RemoveKey);
 }
 
-namespace {
-
-// Whether the key can give any right to another.
-bool CanAdminister(const Call& call, s3::Rights& rights, const client::AccessKey& key) {
-  if (key.secret.empty()) return false;
-  const absl::StatusOr<s3::iam::Principal> principal =
-      rights.IdentifyKey(key, RealClock().WallNow());
-  if (!principal.ok()) return false;
-  return KeyOf(*principal) == api::Access::KEY_UNRESTRICTED ||
-         (!principal->narrowed() &&
-          s3::iam::EvaluateAdmin(*principal, "admin:*", call.grant.context).allowed);
-}
-
-}  // namespace
-
 std::string KeyBehindCall(const Call& call) {
   const auto& caller = call.grant.principal;
   return caller != nullptr && caller->in_session ? caller->session_key_id : call.access_key_id;
@@ -379,15 +400,9 @@ std::string KeyBehindCall(const Call& call) {
 
 absl::Status CheckAdministratorRemains(Call& call,
                                        absl::FunctionRef<void(client::AccessKey&)> change) {
-  if (KeyBehindCall(call).empty()) return absl::OkStatus();
+  if (CallerRemains(call, change)) return absl::OkStatus();
   s3::Rights rights(call.client);
-  client::AccessKeys keys(call.client);
-  // Usually the caller remains, which saves the listing.
-  if (absl::StatusOr<client::AccessKey> own = keys.Get(KeyBehindCall(call)); own.ok()) {
-    change(*own);
-    if (CanAdminister(call, rights, *own)) return absl::OkStatus();
-  }
-  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> all, keys.List());
+  ASSIGN_OR_RETURN(const auto all, client::AccessKeys(call.client).List());
   bool loses_one = false;
   std::vector<client::AccessKey> afterwards = all;
   for (size_t i = 0; i < all.size(); ++i) {

@@ -17,6 +17,7 @@
 #include "catalog/identity/named_policies.h"
 #include "catalog/identity/users.h"
 #include "catalog/policy/policy.h"
+#include "catalog/records/parallel_calls.h"
 #include "catalog/records/records.h"
 #include "common/base/status_macros.h"
 #include "protos/admin_identities.pb.h"
@@ -171,11 +172,12 @@ api::UserGroup UserGroupMessage(const client::UserGroup& group) {
 }
 
 absl::StatusOr<api::ListUserGroupsResponse> DescribeGroups(
-    Call& call, const std::vector<client::UserGroup>& groups) {
+    Call& call, const std::vector<client::UserGroup>& groups, bool with_members = true) {
   api::ListUserGroupsResponse response;
   std::map<std::string, api::UserGroup*> by_name;
   for (const client::UserGroup& group : groups)
     *(by_name[group.name] = response.add_groups()) = UserGroupMessage(group);
+  if (!with_members) return response;
   ASSIGN_OR_RETURN(const std::vector<client::User> users, client::Users(call.client).List());
   for (const client::User& user : users) {
     for (const std::string& name : user.groups) {
@@ -220,8 +222,9 @@ absl::StatusOr<api::PutUserGroupResponse> PutUserGroup(Call& call,
       if (joins) user.groups.push_back(request.name());
       return absl::OkStatus();
     };
-    for (const std::string& name : joins ? request.add_members() : request.remove_members())
-      RETURN_IF_ERROR(users.Change(name, move).status());
+    const auto& names = joins ? request.add_members() : request.remove_members();
+    RETURN_IF_ERROR(client::CallInParallel(
+        names.size(), [&](int i) { return users.Change(names[i], move).status(); }));
   }
   return api::PutUserGroupResponse();
 }
@@ -233,7 +236,7 @@ absl::StatusOr<api::UserGroup> GetUserGroup(Call& call, const api::GetUserGroupR
 absl::StatusOr<api::ListUserGroupsResponse> ListUserGroups(Call& call,
                                                            const api::ListUserGroupsRequest&) {
   ASSIGN_OR_RETURN(const auto groups, client::UserGroups(call.client).List());
-  return DescribeGroups(call, groups);
+  return DescribeGroups(call, groups, /*with_members=*/!call.is_brief);
 }
 
 absl::StatusOr<api::RemoveUserGroupResponse> RemoveUserGroup(
