@@ -96,8 +96,8 @@ def ratios_of(row: Row, size: int, sizes: list[Figures]) -> Ratios:
 def summary(group: str, ratios: Ratios) -> list[str]:
     values = [value for value, _ in ratios]
     median, (lowest, name) = statistics.median(values), min(ratios)
-    return [TITLES.get(group, group), str(len(values)), str(sum(value < 1 for value in values)), bold(median, median < 1),
-            f"{bold(lowest, lowest < 1)}, {name}"]
+    return [TITLES.get(group, group), str(len(values)), str(sum(value < 1 for value in values)),
+            bold(median, median < 1), f"{bold(lowest, lowest < 1)}, {name}"]
 
 
 def cells(row: Row, step: Step, sizes: list[Figures]) -> list[str]:
