@@ -24,6 +24,16 @@ std::pair<std::string, uint64_t> Place(const v1::UploadInfo& upload) {
 // Asks the groups again while a migration makes them miss a shard.
 absl::StatusOr<std::map<GroupId, v1::ListUploadsResponse>> AskForAllUploads(
     MetadataClient& metadata, const v1::ListUploadsRequest& request, Cancellation* cancel) {
+  // A group that names all shards saves the two queries of the controller that finding all groups takes.
+  ASSIGN_OR_RETURN(const ShardConfig config, metadata.routing().Configuration());
+  if (config.groups.size() == 1) {
+    const GroupId group = config.groups[0].group;
+    auto sole = metadata.Ask<v1::ListUploadsResponse>(group, request, CallControl{cancel, {}});
+    if (ReasonOf(sole.status()) != v1::REASON_UNKNOWN_GROUP) RETURN_IF_ERROR(sole.status());
+    if (sole.ok() &&
+        CoverEachShardOnce(std::vector{*sole}, static_cast<uint32_t>(config.owners.size())))
+      return std::map<GroupId, v1::ListUploadsResponse>{{group, *std::move(sole)}};
+  }
   RetryLoop loop(metadata.environment(), metadata.limits(), cancel);
   while (true) {
     ASSIGN_OR_RETURN(auto answers,

@@ -129,16 +129,29 @@ void Describe(const MasterMachine& machine, const ObjectRecord& object, v1::Obje
 
 }  // namespace
 
-std::string ListedShards(const MasterMachine& machine) {
-  ShardSet listed(machine.shard_count());
+namespace {
+
+struct ServedShards {
+  ShardSet set;
   uint32_t count = 0;
+};
+
+ServedShards FindServedShards(const MasterMachine& machine) {
+  ServedShards served{ShardSet(machine.shard_count())};
   machine.ForEachShard([&](const Shard& shard) {
     if (shard.serving()) {
-      listed.Add(shard.id());
-      ++count;
+      served.set.Add(shard.id());
+      ++served.count;
     }
   });
-  return count == machine.shard_count() ? std::string() : listed.bytes();
+  return served;
+}
+
+}  // namespace
+
+std::string ListedShards(const MasterMachine& machine) {
+  const ServedShards served = FindServedShards(machine);
+  return served.count == machine.shard_count() ? std::string() : served.set.bytes();
 }
 
 absl::AnyInvocable<absl::Status()> PlanListAsOf(const MasterMachine& machine,
@@ -272,7 +285,8 @@ absl::Status ReadParts(const MasterMachine& machine, const v1::ListPartsRequest&
 void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& request,
                  v1::ListUploadsResponse& response) {
   const size_t limit = PageLimit(request.limit());
-  response.set_shards(ListedShards(machine));
+  // Also if they are all, because a master of 1.1 leaves the field empty for any shards.
+  response.set_shards(FindServedShards(machine).set.bytes());
   // A merge of the shards: the heap has the next upload of each.
   using Next = std::pair<const Draft*, const Shard*>;
   const auto is_later = [](const Next& a, const Next& b) {
