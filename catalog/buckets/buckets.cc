@@ -19,12 +19,14 @@
 #include "catalog/protocol/errors.h"
 #include "catalog/records/records.h"
 #include "client/health/protection.h"
+#include "client/master/writer_scope.h"
 #include "client/object/uploads.h"
 #include "client/object/versions.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/clock_sync.h"
+#include "common/env/optional_thread.h"
 #include "common/types/error.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
@@ -333,18 +335,27 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id()));
     }
   }
-  ASSIGN_OR_RETURN(const bool kept, DeletedBuckets(client_).Keep(deleted, key));
   ASSIGN_OR_RETURN(const bool finished, is_finished());
   if (finished) return absl::OkStatus();
   // This also detaches its deleted entries from the name.
   v1::SetBucketRulesRequest none;
   none.set_bucket(deleted.name);
   none.set_revision(deleted.generation);
-  const absl::Status removed = SetShardRules(client_, none);
+  absl::StatusOr<bool> kept;
+  absl::Status removed;
+  absl::Status unprotected;
+  // Each step waits for a server. Their order does not matter, because a crash repeats all three.
+  RunInParallel(3, [&, writer = client::WriterScope::Current()](size_t step) {
+    const client::WriterScope scope(writer);
+    if (step == 0) kept = DeletedBuckets(client_).Keep(deleted, key);
+    if (step == 1) removed = SetShardRules(client_, none);
+    if (step == 2) unprotected = client::EndBucketProtection(client_, deleted.name);
+  });
+  RETURN_IF_ERROR(kept.status());
   const bool is_full =
       ReasonOf(removed) == v1::REASON_NO_SPACE || ReasonOf(removed) == v1::REASON_METADATA_FULL;
-  if (kept || HasShardRules(deleted) || !is_full) RETURN_IF_ERROR(removed);
-  RETURN_IF_ERROR(client::EndBucketProtection(client_, deleted.name));
+  if (*kept || HasShardRules(deleted) || !is_full) RETURN_IF_ERROR(removed);
+  RETURN_IF_ERROR(unprotected);
   const absl::Status status = BucketRecords(client_).RemoveIf(deleted.name, deleted.generation);
   const v1::Reason reason = ReasonOf(status);
   return reason == v1::REASON_OBJECT_NOT_FOUND || reason == v1::REASON_GENERATION_MISMATCH
