@@ -197,8 +197,10 @@ def events(arguments: argparse.Namespace, report: Report) -> None:
         with with_service(TARGETS[label], arguments) as (machine, broker):
             for number, name in enumerate(turns(arguments.stores, arguments.event_rounds)):
                 topic = f"turn{number}"
+                # Each side has a new store and the same time, because a store that has filled is slower.
+                with store_with_target(name, machine, broker, f"plain{number}", arguments) as store:
+                    plain = Objects(store, "ready", 1024).put(range(KEYS_MAX), CONNECTIONS, arguments.event_seconds)
                 with store_with_target(name, machine, broker, topic, arguments) as store:
-                    plain = Objects(store, "ready", 1024).put(range(KEYS_MAX), CONNECTIONS, arguments.seconds)
                     store.request("PUT", f"/{BUCKET}/connect")
                     wait_delivered(machine, broker, topic, 1)
                     puts = Objects(store, BUCKET, 1024).put(range(KEYS_MAX), CONNECTIONS, arguments.event_seconds)
@@ -274,7 +276,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", type=names_of(PARTS), metavar="PART")
     parser.add_argument("--rounds", type=int, default=5, help="of kms and ldap; start makes twice as many")
-    parser.add_argument("--seconds", type=int, default=2, help="of each turn")
+    parser.add_argument("--seconds", type=int, default=2, help="of each turn of kms and ldap")
     parser.add_argument("--keys", type=int, default=10_000, help="of 1 KiB, in kms and ldap")
     parser.add_argument("--event-rounds", type=int, default=3)
     parser.add_argument("--event-seconds", type=int, default=9, help="MinIO reads its queue only every few seconds")
