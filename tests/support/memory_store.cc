@@ -45,8 +45,8 @@ class MemoryCursor final : public store::Cursor {
 class MemoryStore final : public store::OrderedStore,
                           public std::enable_shared_from_this<MemoryStore> {
  public:
-  MemoryStore(std::shared_ptr<store::TableDirectory> directory, const bool* damaged)
-      : directory_(std::move(directory)), damaged_(damaged) {}
+  MemoryStore(std::shared_ptr<store::TableDirectory> directory, const bool* damaged, int* gets)
+      : directory_(std::move(directory)), damaged_(damaged), gets_(gets) {}
 
   absl::Status Restore(absl::string_view catalog) {
     VarintReader in(catalog);
@@ -69,6 +69,7 @@ class MemoryStore final : public store::OrderedStore,
   }
 
   absl::StatusOr<std::optional<std::string>> Get(absl::string_view key, Access) override {
+    if (gets_ != nullptr) ++*gets_;
     const auto found = entries_->find(key);
     return found == entries_->end() ? std::nullopt : std::optional(found->second);
   }
@@ -124,20 +125,21 @@ class MemoryStore final : public store::OrderedStore,
 
   const std::shared_ptr<store::TableDirectory> directory_;
   const bool* const damaged_;
+  int* const gets_;
   std::shared_ptr<Entries> entries_ = std::make_shared<Entries>();
   std::array<Part, kParts> parts_;
 };
 
 }  // namespace
 
-store::StoreOpener MemoryOpener(const bool* damaged) {
-  return
-      [damaged](const std::shared_ptr<store::TableDirectory>& directory,
-                absl::string_view catalog) -> absl::StatusOr<std::shared_ptr<store::OrderedStore>> {
-        auto store = std::make_shared<MemoryStore>(directory, damaged);
-        if (!catalog.empty()) RETURN_IF_ERROR(store->Restore(catalog));
-        return store;
-      };
+store::StoreOpener MemoryOpener(const bool* damaged, int* gets) {
+  return [damaged, gets](
+             const std::shared_ptr<store::TableDirectory>& directory,
+             absl::string_view catalog) -> absl::StatusOr<std::shared_ptr<store::OrderedStore>> {
+    auto store = std::make_shared<MemoryStore>(directory, damaged, gets);
+    if (!catalog.empty()) RETURN_IF_ERROR(store->Restore(catalog));
+    return store;
+  };
 }
 
 }  // namespace ballast::testing

@@ -166,6 +166,7 @@ void MasterMachine::PlanPendingPrefetch(absl::string_view key, std::vector<Prefe
   for (const auto& [number, state] : shard->stored_events().states()) {
     if (own->notifications().subscriptions().empty() || state.events() == 0) continue;
     const StoredEventQueue queue(shard->auxiliary(), state);
+    if (queue.HoldsAllKeys()) continue;
     Prefetch prefetch = shard->auxiliary().records().PlanPrefetch(queue.RecordPosition(key));
     if (prefetch) plan.push_back(std::move(prefetch));
   }

@@ -62,6 +62,10 @@ class AuxiliaryTable {
   void Scan(absl::string_view prefix, absl::string_view after, Visitor visit) const;
   // Whether the database holds in memory all records below the prefix, of which there are `count`.
   bool HoldsAll(absl::string_view prefix, uint64_t count) const;
+  // Whether the database holds this record in memory. Requires: there is a database.
+  bool Holds(absl::string_view position) const {
+    return records_.database()->FindHeld(records_.id(), position) != nullptr;
+  }
   // As Scan, for a prefix with `count` records. If HoldsAll, it does not search the store.
   void ScanCounted(absl::string_view prefix, uint64_t count, absl::string_view after,
                    Visitor visit) const;

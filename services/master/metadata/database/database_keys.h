@@ -61,10 +61,12 @@ inline TableId TableOfListingKey(absl::string_view key) {
   return ReadTableId(key.substr(key.size() - 4));
 }
 
+// Of a position in an auxiliary table: "/t" or "/n", a number, and a letter.
+inline constexpr size_t kTargetKindBytes = 11;
+
 // As store::RunOfKey. The records of a table are a run. In an auxiliary table, each kind of position is
 // one, since the queues among them only grow at their ends.
 inline std::optional<uint32_t> RunOfDatabaseKey(absl::string_view key) {
-  constexpr size_t kTargetKindBytes = 11;  // "/t" or "/n", a number, and a letter
   if (key.size() < 5 || key.front() != 'r') return std::nullopt;
   uint32_t run = ReadTableId(key.substr(1));
   if (KindOf(run) != TableKind::kAuxiliary) return run;

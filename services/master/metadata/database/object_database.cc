@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/database/object_database.h"
 
-#include <iterator>
 #include <limits>
 
 #include "absl/strings/match.h"
@@ -30,9 +29,7 @@ std::string EndOfEntries(TableId table, absl::string_view key) {
   return RecordKey(table, key) + '\1';
 }
 
-size_t HeldBytesOf(const std::pair<const std::string, std::string>& held) {
-  return kCacheEntryBytes + held.first.size() + held.second.size();
-}
+size_t HeldBytesOf(const ObjectRecord& record) { return kCacheEntryBytes + record.memory_bytes(); }
 
 // The least RecordKey of a scan.
 std::string StartOfScan(TableId table, absl::string_view prefix, absl::string_view after) {
@@ -106,9 +103,9 @@ absl::StatusOr<absl::string_view> ObjectDatabase::Restore(absl::string_view imag
 }
 
 store::CheckpointWriter ObjectDatabase::BeginCheckpoint(const std::vector<OwnedTable>& owned) {
-  changes_ = 0;
+  changes_ = held_changes_ = 0;
   EndSearches();
-  ReleaseHeld("");
+  ReleaseAllHeld();
   VarintWriter head;
   head.Number(kDatabaseImageFormat).Number(tables_created_).Number(owned.size());
   std::set<TableId> others = tables_;
@@ -136,7 +133,7 @@ absl::Status ObjectDatabase::Salvage(const std::vector<OwnedTable>& owned, uint6
   for (const TableId table : dropped_) in_use.erase(table);
   for (const TableId table : unswept_) in_use.erase(table);
   if (!in_use.empty()) return absl::UnavailableError("a shard is being imported or exported");
-  ReleaseHeld("");
+  ReleaseAllHeld();
   ASSIGN_OR_RETURN(const store::Salvaged salvaged, store_->Salvage());
   if (salvaged.store == nullptr) {
     ++recoveries_;
@@ -199,8 +196,8 @@ TableId ObjectDatabase::CreateTable(TableKind kind) {
 
 void ObjectDatabase::DropTable(TableId table) {
   dropped_.push_back(table);
+  ReleaseHeld(table);
   const std::string prefix = RecordKey(table, "");
-  ReleaseHeld(prefix);
   lost_values_.erase(lost_values_.lower_bound(prefix),
                      lost_values_.lower_bound(EndOfPrefix(prefix)));
 }
@@ -266,8 +263,10 @@ std::optional<ObjectRecord>& ObjectDatabase::Cache(TableId table, const std::str
 std::optional<ObjectRecord>& ObjectDatabase::Load(TableId table, absl::string_view position) {
   const std::string key = RecordKey(table, position);
   if (const auto cached = cache_.find(key); cached != cache_.end()) return cached->second;
-  if (const auto held = held_.find(key); held != held_.end())
-    return Cache(table, key, held->second);
+  if (written_.has_value() && written_->first == table && written_->second.position() == position) {
+    cache_bytes_ += kCacheEntryBytes + key.size() + written_->second.memory_bytes();
+    return cache_[key] = std::move(std::exchange(written_, std::nullopt)->second);
+  }
   std::optional<std::string> value;
   CheckReadable(ReadStore([&](store::OrderedStore& store) -> absl::Status {
     ASSIGN_OR_RETURN(value, store.Get(key, Access::kNormal));
@@ -277,13 +276,14 @@ std::optional<ObjectRecord>& ObjectDatabase::Load(TableId table, absl::string_vi
 }
 
 const ObjectRecord* ObjectDatabase::Find(TableId table, absl::string_view position) {
+  if (const ObjectRecord* const held = FindHeld(table, position)) return held;
   const std::optional<ObjectRecord>& record = Load(table, position);
   return record.has_value() ? &*record : nullptr;
 }
 
 Prefetch ObjectDatabase::PlanPrefetch(TableId table, absl::string_view position) {
   std::string key = RecordKey(table, position);
-  if (cache_.contains(key) || held_.contains(key)) return nullptr;
+  if (cache_.contains(key) || FindHeld(table, position) != nullptr) return nullptr;
   if (const auto value = store_->Get(key, Access::kCachedOnly); value.ok()) {
     Cache(table, key, *value);
     return nullptr;
@@ -294,61 +294,91 @@ Prefetch ObjectDatabase::PlanPrefetch(TableId table, absl::string_view position)
 
 std::optional<ObjectRecord> ObjectDatabase::Take(TableId table, absl::string_view position) {
   EndSearches();
+  if (const ObjectRecord* const held = FindHeld(table, position)) return held->Copy();
   return std::exchange(Load(table, position), std::nullopt);
 }
 
-void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
+void ObjectDatabase::Write(TableId table, ObjectRecord record) {
   EndSearches();
+  if (FindHeld(table, record.position()) != nullptr) return Hold(table, std::move(record));
   const std::string key = RecordKey(table, record.position());
   const ObjectCodec::Values& values = codec_.Encode(record, IsListed(KindOf(table)));
   ++changes_;
-  if (const auto held = held_.find(key); held != held_.end()) {
-    held_bytes_ += values.record.size() - held->second.size();
-    held->second = values.record;
-  } else {
-    store_->Put(key, values.record);
-  }
+  store_->Put(key, values.record);
   if (IsListed(KindOf(table))) store_->Put(ListingKey(table, record.position()), values.listing);
   lost_values_.erase(key);
   if (record.value_lost()) lost_values_[key] = PublicIdOf(record);
   cache_.erase(key);
+  written_.emplace(table, std::move(record));
 }
 
-void ObjectDatabase::Insert(TableId table, const ObjectRecord& record) {
+void ObjectDatabase::Insert(TableId table, ObjectRecord record) {
   // Until a salvage is settled, the store may have a record that the caller does not know of.
   if (KindOf(table) != TableKind::kAuxiliary || !absl::StartsWith(record.position(), "/n") ||
       held_bytes_ >= kHeldBytesMax || salvages_ != settled_salvages_) {
-    return Write(table, record);
+    return Write(table, std::move(record));
   }
-  std::string key = RecordKey(table, record.position());
-  ++changes_;
-  cache_.erase(key);
-  const std::string& value = codec_.Encode(record, /*with_listing=*/false).record;
-  held_bytes_ += HeldBytesOf(*held_.insert_or_assign(std::move(key), value).first);
+  Hold(table, std::move(record));
+}
+
+void ObjectDatabase::Hold(TableId table, ObjectRecord record) {
+  EraseHeld(table, record.position());
+  Held& held = held_[table];
+  const auto added = held.records.insert(std::move(record)).first;
+  ++held.counts[std::string(added->position().substr(0, kTargetKindBytes))];
+  held_bytes_ += HeldBytesOf(*added);
+  ++held_changes_;
+}
+
+bool ObjectDatabase::EraseHeld(TableId table, absl::string_view position) {
+  const auto held = held_.find(table);
+  if (held == held_.end()) return false;
+  const auto record = held->second.records.find(position);
+  if (record == held->second.records.end()) return false;
+  --held->second.counts.find(position.substr(0, kTargetKindBytes))->second;
+  held_bytes_ -= HeldBytesOf(*record);
+  held->second.records.erase(record);
+  return true;
+}
+
+const ObjectRecord* ObjectDatabase::FindHeld(TableId table, absl::string_view position) const {
+  const auto held = held_.find(table);
+  if (held == held_.end()) return nullptr;
+  const auto record = held->second.records.find(position);
+  return record == held->second.records.end() ? nullptr : &*record;
 }
 
 uint64_t ObjectDatabase::CountHeld(TableId table, absl::string_view prefix) const {
-  const std::string first = RecordKey(table, prefix);
-  return std::distance(held_.lower_bound(first), held_.lower_bound(EndOfPrefix(first)));
+  CHECK_EQ(prefix.size(), kTargetKindBytes);
+  const auto held = held_.find(table);
+  if (held == held_.end()) return 0;
+  const auto count = held->second.counts.find(prefix);
+  return count == held->second.counts.end() ? 0 : count->second;
 }
 
-void ObjectDatabase::ReleaseHeld(const std::string& prefix) {
-  for (auto held = held_.lower_bound(prefix);
-       held != held_.end() && absl::StartsWith(held->first, prefix); held = held_.erase(held)) {
-    store_->Put(held->first, held->second);
-    held_bytes_ -= HeldBytesOf(*held);
+void ObjectDatabase::ReleaseHeld(TableId table) {
+  auto held = held_.extract(table);
+  if (held.empty()) return;
+  for (const ObjectRecord& record : released_.emplace_back(std::move(held.mapped())).records) {
+    const std::string key = RecordKey(table, record.position());
+    store_->Put(key, codec_.Encode(record, /*with_listing=*/false).record);
+    cache_.erase(key);
+    held_bytes_ -= HeldBytesOf(record);
   }
 }
 
+void ObjectDatabase::ReleaseAllHeld() {
+  while (!held_.empty()) ReleaseHeld(held_.begin()->first);
+}
+
 // Each step searches again, because a read by `fn` may cause a salvage.
-bool ObjectDatabase::VisitHeld(std::string& from, absl::string_view end,
+bool ObjectDatabase::VisitHeld(TableId table, std::string& from, absl::string_view end,
                                absl::FunctionRef<bool(const ObjectRecord&)> fn) {
-  for (auto held = held_.lower_bound(from); held != held_.end() && held->first < end;
-       held = held_.lower_bound(from)) {
-    const absl::StatusOr<ObjectRecord> record = codec_.Decode(
-        PositionOfRecordKey(held->first), /*in_history=*/false, /*is_listing=*/false, held->second);
-    CheckReadable(record.status());
-    from.assign(held->first).push_back('\0');
+  for (auto held = held_.find(table); held != held_.end(); held = held_.find(table)) {
+    const auto record = held->second.records.lower_bound(PositionOfRecordKey(from));
+    if (record == held->second.records.end() || record->position() >= PositionOfRecordKey(end))
+      break;
+    from = RecordKey(table, record->position()) + '\0';
     if (!fn(*record)) return false;
   }
   return true;
@@ -357,18 +387,15 @@ bool ObjectDatabase::VisitHeld(std::string& from, absl::string_view end,
 void ObjectDatabase::ScanHeld(TableId table, absl::string_view prefix, absl::string_view after,
                               absl::FunctionRef<bool(const ObjectRecord&)> fn) {
   std::string from = StartOfScan(table, prefix, after);
-  VisitHeld(from, EndOfPrefix(RecordKey(table, prefix)), fn);
+  VisitHeld(table, from, EndOfPrefix(RecordKey(table, prefix)), fn);
 }
 
 void ObjectDatabase::Erase(TableId table, absl::string_view position) {
   EndSearches();
+  if (EraseHeld(table, position)) return;
   const std::string key = RecordKey(table, position);
   cache_.erase(key);
-  if (const auto held = held_.find(key); held != held_.end()) {
-    held_bytes_ -= HeldBytesOf(*held);
-    held_.erase(held);
-    return;
-  }
+  written_.reset();
   constexpr uint64_t kEraseWeight = 6;  // its replay reads a table, and causes compactions
   changes_ += kEraseWeight;
   store_->Erase(key);
@@ -426,7 +453,7 @@ void ObjectDatabase::EndSearches() {
 
 ObjectDatabase::Snapshot ObjectDatabase::TakeSnapshot(TableId table, const Snapshot* earlier) {
   if (earlier != nullptr && earlier->store == store_) return {store_, earlier->cursor->Fork()};
-  ReleaseHeld(RecordKey(table, ""));
+  ReleaseHeld(table);
   return {store_, store_->NewCursor(EndOfPrefix(RecordKey(table, "")), Access::kBulk)};
 }
 
@@ -440,7 +467,7 @@ absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl:
     const auto cursor = prefix.empty() ? TakeSnapshot(table, earlier).cursor
                                        : store.NewCursor(end, Access::kNormal);
     for (cursor->Seek(from); cursor->valid(); cursor->Next()) {
-      if (merges && !VisitHeld(from, cursor->key(), fn)) return absl::OkStatus();
+      if (merges && !VisitHeld(table, from, cursor->key(), fn)) return absl::OkStatus();
       ASSIGN_OR_RETURN(
           const ObjectRecord record,
           codec_.Decode(PositionOfRecordKey(cursor->key()), KindOf(table) == TableKind::kVersions,
@@ -448,12 +475,14 @@ absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl:
       if (!fn(record)) return absl::OkStatus();
       from.assign(cursor->key().data(), cursor->key().size()).push_back('\0');
     }
-    if (merges && cursor->status().ok()) VisitHeld(from, end, fn);
+    if (merges && cursor->status().ok()) VisitHeld(table, from, end, fn);
     return cursor->status();
   });
 }
 
 void ObjectDatabase::TrimCache() {
+  written_.reset();
+  released_.clear();
   if (cache_bytes_ < kRecordCacheBytes) return;
   found_.table = 0;
   cache_.clear();

@@ -57,6 +57,15 @@ void CheckReadable(const absl::Status& status);
 // any master starts.
 void SetUnreadableHandler(void (*handler)(const absl::Status&));
 
+struct PositionOrder {
+  using is_transparent = void;
+  bool operator()(const ObjectRecord& a, const ObjectRecord& b) const {
+    return a.position() < b.position();
+  }
+  bool operator()(const ObjectRecord& a, absl::string_view b) const { return a.position() < b; }
+  bool operator()(absl::string_view a, const ObjectRecord& b) const { return a < b.position(); }
+};
+
 // What a checkpoint records of a shard's table.
 struct StoredTable {
   TableId id = 0;
@@ -103,11 +112,13 @@ class ObjectDatabase {
   Prefetch PlanPrefetch(TableId table, absl::string_view position);
   // Takes a record out of the cache, before it is replaced or erased.
   std::optional<ObjectRecord> Take(TableId table, absl::string_view position);
-  void Write(TableId table, const ObjectRecord& record);
+  void Write(TableId table, ObjectRecord record);
   // As Write, but it may hold the record. Requires: there is none at its position.
-  void Insert(TableId table, const ObjectRecord& record);
+  void Insert(TableId table, ObjectRecord record);
   void Erase(TableId table, absl::string_view position);
-  // The number of held records whose position starts with `prefix`.
+  // As Find, but only of the held records.
+  const ObjectRecord* FindHeld(TableId table, absl::string_view position) const;
+  // The number of held records whose position starts with `prefix`, which has kTargetKindBytes.
   uint64_t CountHeld(TableId table, absl::string_view prefix) const;
   // A table's records at one moment. Until it is read, it costs no memory, and only delays the
   // removal of replaced records from the disk.
@@ -141,8 +152,8 @@ class ObjectDatabase {
   store::CheckpointWriter BeginCheckpoint(const std::vector<OwnedTable>& owned);
   bool WantsCheckpoint() const { return salvage_unsaved_ || store_->WantsCheckpoint(); }
   // The cost of replaying what changed since the last one was begun: a Write counts as one, and an
-  // Erase as several, because its replay reads a table.
-  uint64_t changes() const { return changes_; }
+  // Erase as several, because its replay reads a table. The four held records of an event count as one.
+  uint64_t changes() const { return changes_ + held_changes_ / 4; }
 
   // --- damage ---
   // The records whose inline value is lost: the version id, by RecordKey.
@@ -184,15 +195,21 @@ class ObjectDatabase {
   void EndSearches();
   // Visits the held records from the RecordKey `from` to before `end`, and advances `from` past each.
   // Returns whether `fn` wants more.
-  bool VisitHeld(std::string& from, absl::string_view end,
+  bool VisitHeld(TableId table, std::string& from, absl::string_view end,
                  absl::FunctionRef<bool(const ObjectRecord&)> fn);
-  // Ends the holding of the records whose RecordKey starts with `prefix`, and writes them to the store.
-  void ReleaseHeld(const std::string& prefix);
+  // Replaces the held record at its position, if there is one.
+  void Hold(TableId table, ObjectRecord record);
+  // False if no record is held at the position.
+  bool EraseHeld(TableId table, absl::string_view position);
+  // Ends the holding of the table's records, and writes them to the store.
+  void ReleaseHeld(TableId table);
+  void ReleaseAllHeld();
 
   std::shared_ptr<store::OrderedStore> store_;
   ObjectCodec codec_;
   uint32_t tables_created_ = 0;
   uint64_t changes_ = 0;
+  uint64_t held_changes_ = 0;
   std::set<TableId> tables_;  // all that may have records
   std::map<ShardId, std::vector<StoredTable>> unclaimed_;
   std::deque<TableId> dropped_;
@@ -209,9 +226,17 @@ class ObjectDatabase {
   // By RecordKey; also what was found to be absent.
   absl::node_hash_map<std::string, std::optional<ObjectRecord>> cache_;
   size_t cache_bytes_ = 0;  // at most
-  // Encoded, by RecordKey. The store has none of these keys.
-  std::map<std::string, std::string> held_;
+  // Of the latest Write, which an event describes next. Caching every record would displace those
+  // that are read.
+  std::optional<std::pair<TableId, ObjectRecord>> written_;
+  // The store has none of these records, and the cache may say that they are absent.
+  struct Held {
+    std::set<ObjectRecord, PositionOrder> records;
+    std::map<std::string, uint64_t, std::less<>> counts;  // by the first kTargetKindBytes
+  };
+  std::map<TableId, Held> held_;
   size_t held_bytes_ = 0;
+  std::deque<Held> released_;  // may be in use until TrimCache
 
   LostValues lost_values_;
   std::function<void()> on_damage_;

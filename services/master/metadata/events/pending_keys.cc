@@ -43,7 +43,9 @@ std::string PendingKeys::RemovalPrefix(absl::string_view key) const {
 
 std::optional<mlog::PendingRecord> PendingKeys::Find(absl::string_view key) const {
   if (state_.keys() == 0) return std::nullopt;
-  return table_.Find<mlog::PendingRecord>(RecordPosition(key));
+  const std::string position = RecordPosition(key);
+  if (HoldsAllKeys() && !table_.Holds(position)) return std::nullopt;
+  return table_.Find<mlog::PendingRecord>(position);
 }
 
 uint64_t PendingKeys::CountOf(Queue queue) const {

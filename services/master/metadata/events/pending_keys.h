@@ -25,7 +25,7 @@ class PendingKeys {
   // A key without failures is in the first, and a failing one in the other two.
   enum class Queue : char { kFresh = 'q', kFailing = 'f', kRetries = 'r' };
   static constexpr std::array kQueues = {Queue::kFresh, Queue::kFailing, Queue::kRetries};
-  static constexpr size_t kKindPrefixBytes = 11;  // Prefix() and one letter
+  static constexpr size_t kKindPrefixBytes = kTargetKindBytes;  // Prefix() and one letter
 
   // The second byte of each position. Queues of events order their keys in the same way.
   enum class Family : char { kReplication = 't', kEvents = 'n' };
@@ -36,6 +36,8 @@ class PendingKeys {
 
   std::optional<mlog::PendingRecord> Find(absl::string_view key) const;
   std::string RecordPosition(absl::string_view key) const;
+  // If so, Find does not search the store.
+  bool HoldsAllKeys() const { return table_.HoldsAll(RecordPosition(""), state_.keys()); }
 
   uint64_t CountOf(Queue queue) const;
   // The first time in a queue that is not empty.

@@ -60,7 +60,8 @@ void ObjectTable::Insert(ObjectRecord record, bool is_last) {
   state_->counts.Add(record, 1);
   if (database() != nullptr) {
     if (id() == 0) state_->id = database()->CreateTable(state_->kind);
-    is_last ? database()->Insert(id(), record) : database()->Write(id(), record);
+    is_last ? database()->Insert(id(), std::move(record))
+            : database()->Write(id(), std::move(record));
   } else if (is_last) {
     state_->objects.insert(End(), std::move(record));
   } else {
@@ -101,7 +102,7 @@ bool ObjectTable::SetWanted(absl::string_view key, uint32_t wanted_replicas, Rep
   header.wanted_replicas = static_cast<uint8_t>(wanted_replicas);
   header.replica_source = static_cast<uint8_t>(source);
   state_->counts.Add(*record, 1);
-  if (database() != nullptr) database()->Write(id(), *record);
+  if (database() != nullptr) database()->Write(id(), record->Copy());
   return true;
 }
 

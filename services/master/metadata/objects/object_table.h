@@ -83,15 +83,7 @@ class ObjectTable {
   void Recount();
 
   // --- in memory ---
-  struct KeyOrder {
-    using is_transparent = void;
-    bool operator()(const ObjectRecord& a, const ObjectRecord& b) const {
-      return a.position() < b.position();
-    }
-    bool operator()(const ObjectRecord& a, absl::string_view b) const { return a.position() < b; }
-    bool operator()(absl::string_view a, const ObjectRecord& b) const { return a < b.position(); }
-  };
-  using Set = absl::btree_set<ObjectRecord, KeyOrder>;
+  using Set = absl::btree_set<ObjectRecord, PositionOrder>;
   // For merging several tables: a position, and the end. Requires: no database.
   Set::const_iterator Start(absl::string_view prefix, absl::string_view after) const;
   Set::const_iterator From(absl::string_view key) const;

@@ -27,7 +27,7 @@ class EquivalenceTest : public ::testing::TestWithParam<bool> {
   EquivalenceTest()
       : stored_(GroupId(1), kShards, [this](const auto& directory, absl::string_view catalog) {
           auto opened = (GetParam() ? store::RocksOpener(MiB(8), RunOfDatabaseKey)
-                                    : testing::MemoryOpener())(directory, catalog);
+                                    : testing::MemoryOpener(nullptr, &gets_))(directory, catalog);
           store_ = opened.value_or(nullptr);
           return opened;
         }) {
@@ -64,6 +64,7 @@ class EquivalenceTest : public ::testing::TestWithParam<bool> {
   }
   void Put(const std::string& key, uint64_t unix_ms = 0) {
     mlog::Command command;
+    command.mutable_event_storage();
     command.mutable_put_inline()->set_modified_unix_ms(unix_ms);
     command.mutable_put_inline()->set_key(key);
     command.mutable_put_inline()->set_value(key);
@@ -109,6 +110,7 @@ class EquivalenceTest : public ::testing::TestWithParam<bool> {
   }
 
   testing::MemFileSystem fs_;
+  int gets_ = 0;  // of the twin
   std::shared_ptr<store::OrderedStore> store_;
   MasterMachine memory_{GroupId(1), kShards};
   MasterMachine stored_;
@@ -167,6 +169,34 @@ TEST_P(EquivalenceTest, ManySmallChangesMakeACheckpointDue) {
   EXPECT_TRUE(stored_.WantsCheckpoint());
   TakeCheckpoint();
   EXPECT_FALSE(stored_.WantsCheckpoint());
+}
+
+TEST_P(EquivalenceTest, AnEventAddsNoReadOfTheStoreToAWrite) {
+  Configure({1, 1, 1, 1});
+  mlog::Command command;
+  mlog::BucketRules& rules = *command.mutable_set_group_rules();
+  rules.set_bucket("b");
+  rules.set_revision(2);
+  mlog::Subscription& subscription = *rules.mutable_notifications()->add_subscriptions();
+  subscription.set_target("t");
+  subscription.set_types(1 << mlog::EVENT_TYPE_PUT);
+  ASSERT_THAT(Apply(command), Succeeded());
+  const auto gets_of_puts = [this](const std::string& prefix) {
+    gets_ = 0;
+    for (int i = 0; i < 100; ++i) {
+      std::vector<Prefetch> plan;
+      stored_.PlanPendingPrefetch(absl::StrCat(prefix, i), plan);
+      Put(absl::StrCat(prefix, i));
+    }
+    return gets_;
+  };
+  gets_of_puts("first/");  // an empty table is not read
+  EXPECT_EQ(gets_of_puts("b/"), gets_of_puts("plain/"));
+  // These keys have a record in memory, and then one in the store.
+  gets_of_puts("b/");
+  TakeCheckpoint();
+  gets_of_puts("b/");
+  EXPECT_TRUE(ImagesOf(stored_) == ImagesOf(memory_));
 }
 
 TEST_P(EquivalenceTest, ListingsAndUsageAreTheSame) {
