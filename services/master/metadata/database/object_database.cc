@@ -29,6 +29,10 @@ std::string EndOfEntries(TableId table, absl::string_view key) {
   return RecordKey(table, key) + '\1';
 }
 
+bool IsEventRecord(TableId table, absl::string_view position) {
+  return KindOf(table) == TableKind::kAuxiliary && absl::StartsWith(position, "/n");
+}
+
 size_t HeldBytesOf(const ObjectRecord& record) { return kCacheEntryBytes + record.memory_bytes(); }
 
 // The least RecordKey of a scan.
@@ -314,8 +318,8 @@ void ObjectDatabase::Write(TableId table, ObjectRecord record) {
 
 void ObjectDatabase::Insert(TableId table, ObjectRecord record) {
   // Until a salvage is settled, the store may have a record that the caller does not know of.
-  if (KindOf(table) != TableKind::kAuxiliary || !absl::StartsWith(record.position(), "/n") ||
-      held_bytes_ >= kHeldBytesMax || salvages_ != settled_salvages_) {
+  if (!IsEventRecord(table, record.position()) || held_bytes_ >= kHeldBytesMax ||
+      salvages_ != settled_salvages_) {
     return Write(table, std::move(record));
   }
   Hold(table, std::move(record));
@@ -397,7 +401,8 @@ void ObjectDatabase::Erase(TableId table, absl::string_view position) {
   cache_.erase(key);
   written_.reset();
   constexpr uint64_t kEraseWeight = 6;  // its replay reads a table, and causes compactions
-  changes_ += kEraseWeight;
+  // The records of a queue lie together, so the replay of their erasure reads few blocks.
+  changes_ += IsEventRecord(table, position) ? 1 : kEraseWeight;
   store_->Erase(key);
   lost_values_.erase(key);
   if (IsListed(KindOf(table))) store_->Erase(ListingKey(table, position));

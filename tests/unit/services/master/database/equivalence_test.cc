@@ -6,6 +6,7 @@
 #include "common/store/rocks_store.h"
 #include "common/store/table_directory.h"
 #include "gtest/gtest.h"
+#include "services/master/metadata/events/event_calls.h"
 #include "services/master/metadata/history/as_of_reads.h"
 #include "services/master/metadata/objects/version_reads.h"
 #include "tests/support/hex_example.h"
@@ -74,6 +75,16 @@ class EquivalenceTest : public ::testing::TestWithParam<bool> {
   void Configure(const std::vector<uint32_t>& owners) {
     ASSERT_THAT(Apply(Configuration(memory_, memory_.config_version().value() + 1, owners)),
                 Succeeded());
+  }
+  void SubscribeToB() {
+    mlog::Command command;
+    mlog::BucketRules& rules = *command.mutable_set_group_rules();
+    rules.set_bucket("b");
+    rules.set_revision(2);
+    mlog::Subscription& subscription = *rules.mutable_notifications()->add_subscriptions();
+    subscription.set_target("t");
+    subscription.set_types(1 << mlog::EVENT_TYPE_PUT);
+    ASSERT_THAT(Apply(command), Succeeded());
   }
 
   static Images ImagesOf(const MasterMachine& machine) {
@@ -173,14 +184,7 @@ TEST_P(EquivalenceTest, ManySmallChangesMakeACheckpointDue) {
 
 TEST_P(EquivalenceTest, AnEventAddsNoReadOfTheStoreToAWrite) {
   Configure({1, 1, 1, 1});
-  mlog::Command command;
-  mlog::BucketRules& rules = *command.mutable_set_group_rules();
-  rules.set_bucket("b");
-  rules.set_revision(2);
-  mlog::Subscription& subscription = *rules.mutable_notifications()->add_subscriptions();
-  subscription.set_target("t");
-  subscription.set_types(1 << mlog::EVENT_TYPE_PUT);
-  ASSERT_THAT(Apply(command), Succeeded());
+  SubscribeToB();
   const auto gets_of_puts = [this](const std::string& prefix) {
     gets_ = 0;
     for (int i = 0; i < 100; ++i) {
@@ -197,6 +201,30 @@ TEST_P(EquivalenceTest, AnEventAddsNoReadOfTheStoreToAWrite) {
   TakeCheckpoint();
   gets_of_puts("b/");
   EXPECT_TRUE(ImagesOf(stored_) == ImagesOf(memory_));
+}
+
+// Each checkpoint moves the backlog to the store, where its delivery is slower.
+TEST_P(EquivalenceTest, DeliveringTheBacklogOfACheckpointMakesNoOtherOneDue) {
+  Configure({1, 1, 1, 1});
+  SubscribeToB();
+  for (int i = 0; i < 5000; ++i) Put(absl::StrCat("b/", i));
+  TakeCheckpoint();
+  v1::FetchEventsRequest fetch;
+  fetch.set_target("t");
+  for (int round = 0; round < 10; ++round) {
+    v1::FetchEventsResponse fetched;
+    ReadEvents(stored_, fetch, /*now_ms=*/0, fetched);
+    v1::AcknowledgeEventsRequest done;
+    done.set_target("t");
+    for (const v1::Event& event : fetched.events()) {
+      v1::AcknowledgeEventsRequest::Id& id = *done.add_events();
+      id.set_shard(event.shard());
+      id.set_sequence(event.sequence());
+    }
+    for (const mlog::Command& command : PlanAcknowledgement(stored_, done)) Apply(command);
+  }
+  EXPECT_EQ(CountHeldEvents(stored_), 0u);
+  EXPECT_FALSE(stored_.WantsCheckpoint());
 }
 
 TEST_P(EquivalenceTest, ListingsAndUsageAreTheSame) {
