@@ -15,11 +15,11 @@ find_file(BALLAST_STANDARD_LIBRARY libstdc++.so.6 PATHS ${CMAKE_CXX_IMPLICIT_LIN
 file(REAL_PATH ${BALLAST_STANDARD_LIBRARY} library)
 if(NOT library MATCHES "^(/usr)?/lib")
   set(copy ${CMAKE_BINARY_DIR}/lib/ballast/libstdc++.so.6)
-  if(${library} IS_NEWER_THAN ${copy})
-    file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lib/ballast)
-    execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${copy} ${library} COMMAND_ERROR_IS_FATAL ANY)
-    file(RPATH_REMOVE FILE ${copy})  # it would lead outside the installation
-  endif()
+  file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lib/ballast)
+  execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${copy}.new ${library} COMMAND_ERROR_IS_FATAL ANY)
+  file(RPATH_REMOVE FILE ${copy}.new)  # it would lead outside the installation
+  file(RENAME ${copy}.new ${copy})  # running programs keep the previous file
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${library})
   install(FILES ${copy} DESTINATION lib/ballast COMPONENT runtime)
   add_link_options("LINKER:-rpath,$ORIGIN/../lib/ballast")
 endif()

@@ -79,7 +79,10 @@ library_owners() {
 # copy_licenses PREFIX PACKAGE...: of these, and of the libraries that are compiled into the programs from headers.
 # shellcheck disable=SC2016
 copy_licenses() {
-  local documents="$1/share/doc/ballast" headers package packages
+  local documents="$1/share/doc/ballast" headers package packages gcc
+  # The library also names the older GCC that compiled the C library's start files.
+  gcc=$(readelf --string-dump .comment "$BUILD/lib/ballast/libstdc++.so.6" 2>/dev/null |
+    sed -n 's/.*GCC: ([^)]*) \([0-9.]*\).*/\1/p' | sort -V | tail -n 1) || true
   shift
   headers=$(query_packages --search /usr/include/{boost/version.hpp,nlohmann/json.hpp,xxhash.h} | package_names)
   mapfile -t packages < <(printf '%s\n' "$@" "$headers")
@@ -91,7 +94,8 @@ copy_licenses() {
   {
     echo "# Unmodified Debian packages of which this release contains parts. Their licenses are in licenses/."
     echo "# For the source code, run 'apt-get source SOURCE=VERSION' on Debian, or see https://snapshot.debian.org."
-    echo "# lib/ballast/libstdc++.so.6 is from GCC 16 (https://gcc.gnu.org), with the license of libstdc++6."
+    [ -z "$gcc" ] ||
+      echo "# lib/ballast/libstdc++.so.6 is from GCC $gcc (https://gcc.gnu.org), with the license of libstdc++6."
     echo "# PACKAGE SOURCE=VERSION"
     query_packages --show --showformat '${Package} ${source:Package}=${source:Version}\n' "${packages[@]}"
   } >"$documents/SOURCES.txt"

@@ -27,7 +27,7 @@ programs() {
 # install_node_modules [all]: the npm packages that build the console; with "all", also those that check it.
 install_node_modules() {
   local stamp=console/node_modules/.installed-lock.json omit=(--omit=dev)
-  command -v npm >/dev/null || install_toolchain
+  install_current_tools
   if [ "${1:-}" = all ] || [ -d console/node_modules/typescript ]; then
     omit=(--include=dev)
     [ -d console/node_modules/typescript ] || rm -f "$stamp"
@@ -66,7 +66,7 @@ configure() {
   fi
   say "configuring $preset"
   mkdir -p build
-  BALLAST_GCC_DIRECTORY=$(gcc_directory "$preset") cmake "${arguments[@]}" --preset "$preset" "-DBALLAST_WERROR=${BALLAST_WERROR:-OFF}" "-DBALLAST_PYTHON=$PYTHON" \
+  cmake "${arguments[@]}" --preset "$preset" "-DBALLAST_WERROR=${BALLAST_WERROR:-OFF}" "-DBALLAST_PYTHON=$PYTHON" \
     >"$log" 2>&1 || {
     cat "$log" >&2
     die "cmake failed"

@@ -5,6 +5,7 @@
 # examples/node finds its dependencies among these too.
 install_node_package_modules() {
   local stamp=node_modules/.installed-lock.json
+  install_current_tools
   cmp -s package-lock.json "$stamp" && return
   say "installing the Node package's npm packages"
   npm ci --prefer-offline --include=dev >&2 || die "npm could not install the Node package's packages"

@@ -43,7 +43,7 @@ prepare_sysroot() {
   [ "$1" = amd64 ] || platform=linux-aarch64
   conda_program >/dev/null || die "the C++ library for $1 comes from conda-forge, which needs micromamba, mamba or conda"
   conda_install "$BALLAST_TOP/$sysroot/gcc" {libgcc,libstdcxx}"-devel_$platform=$GCC_VERSION"
-  ln -sr "$sysroot"/usr/lib/*-linux-gnu/libatomic.so.1 "$(gcc_directory "$1")/libatomic.so" # Abseil names it
+  ln -sr "$sysroot"/usr/lib/*-linux-gnu/libatomic.so.1 "$(gcc_directory "$sysroot")/libatomic.so" # Abseil names it
   sysroot_stamp "$sysroot" >"$sysroot/stamp"
 }
 

@@ -4,6 +4,7 @@
 # machine takes them from conda-forge into build/deps/conda, without root. Debian's GCC, CMake and Node are too old,
 # so there they are those on PATH, or else conda-forge's. Sourced by lib.sh.
 GCC_VERSION=16 CMAKE_VERSION=4.4 NODE_VERSION=26
+GCC_PACKAGE="gxx=$GCC_VERSION" CMAKE_PACKAGE="cmake>=$CMAKE_VERSION" NODE_PACKAGE="nodejs=$NODE_VERSION"
 CURRENT_TOOLS="$BALLAST_TOP/build/deps/current"
 CONDA_ROOT="$BALLAST_TOP/build/deps/conda"
 DEBIAN_VERSION=$(
@@ -93,9 +94,11 @@ $(debian_packages scripts/packages/build.txt | xargs | fold -s -w 116 | sed 's/^
 TEXT
 }
 
+# install_conda_packages LIST...: also GCC, CMake and Node.
 install_conda_packages() {
   local installed="$CONDA_ROOT/conda-meta/ballast-packages.txt" missing
-  mapfile -t missing < <(comm -23 <(conda_packages "$@" | sort -u) <(sort "$installed" 2>/dev/null))
+  mapfile -t missing < <(printf '%s\n' "$GCC_PACKAGE" "$CMAKE_PACKAGE" "$NODE_PACKAGE" | sort -u - <(conda_packages "$@") |
+    comm -23 - <(sort "$installed" 2>/dev/null))
   [ "${#missing[@]}" -gt 0 ] || return 0
   conda_program >/dev/null || die "$(explain_conda)"
   say "installing from conda-forge: ${missing[*]}"
@@ -127,16 +130,19 @@ $1 is missing or older. Put it on PATH, or micromamba, mamba or conda, with whic
 current_gxx() { command -v "$CURRENT_TOOLS/GCC/bin/g++" || echo g++; }
 
 install_current_tools() {
-  [ "$TOOLCHAIN" = debian ] || return 0
-  is_at_least "$GCC_VERSION" "$(current_gxx)" -dumpversion || install_current GCC "gxx=$GCC_VERSION"
-  is_at_least "$CMAKE_VERSION" cmake --version || install_current CMake "cmake>=$CMAKE_VERSION" cmake ctest
-  is_at_least "$NODE_VERSION" node --version || install_current Node "nodejs=$NODE_VERSION" node npm npx
+  if [ "$TOOLCHAIN" = conda ]; then
+    install_conda_packages /dev/null
+    return
+  fi
+  is_at_least "$GCC_VERSION" "$(current_gxx)" -dumpversion || install_current GCC "$GCC_PACKAGE"
+  is_at_least "$CMAKE_VERSION" cmake --version || install_current CMake "$CMAKE_PACKAGE" cmake ctest
+  is_at_least "$NODE_VERSION" node --version || install_current Node "$NODE_PACKAGE" node npm npx
 }
 
-# gcc_directory PRESET: where clang finds the C++ library. That of a cross build is in its sysroot.
+# gcc_directory SYSROOT: where clang finds the C++ library. SYSROOT is empty for a native build.
 gcc_directory() {
   local library
-  library=$(compgen -G "build/deps/sysroot-$1/gcc/lib/gcc/*/*/libgcc.a") ||
+  library=$(compgen -G "$1/gcc/lib/gcc/*/*/libgcc.a") ||
     library=$("$(current_gxx)" -print-libgcc-file-name)
   dirname "$(readlink -f "$library")"
 }
