@@ -16,6 +16,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "importer/minio/disks/stored_key.h"
 
@@ -34,6 +35,32 @@ absl::Status DirectoryError(int error, const std::string& path) {
   return absl::DataLossError(text);
 }
 
+// Otherwise a walk writes the inode of each file and directory. Only their owner may ask for this.
+void KeepAccessTime(int descriptor) { ::fcntl(descriptor, F_SETFL, O_NOATIME); }
+
+absl::StatusOr<std::unique_ptr<File>> OpenToRead(const std::string& path) {
+  ASSIGN_OR_RETURN(std::unique_ptr<File> file, PosixFileSystem().Open(path, OpenMode::kRead));
+  KeepAccessTime(file->descriptor());
+  return file;
+}
+
+// Of kReadAll or kReadRange.
+absl::StatusOr<std::string> ReadBytes(const FileStep& step) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, OpenToRead(step.path));
+  uint64_t size = step.size_bytes;
+  if (step.kind == FileStep::kReadAll) {
+    ASSIGN_OR_RETURN(size, file->Size());
+    if (size > step.size_bytes) {
+      return absl::ResourceExhaustedError(
+          absl::StrCat(step.path, " is larger than ", FormatBytes(step.size_bytes)));
+    }
+  }
+  std::string bytes(size, '\0');
+  ASSIGN_OR_RETURN(const size_t read, file->ReadAt(step.offset, bytes.size(), bytes.data()));
+  bytes.resize(read);
+  return bytes;
+}
+
 struct CloseDirectory {
   void operator()(DIR* stream) const { ::closedir(stream); }
 };
@@ -41,6 +68,7 @@ struct CloseDirectory {
 absl::StatusOr<Directory> ReadDirectory(const std::string& path) {
   const std::unique_ptr<DIR, CloseDirectory> stream(::opendir(path.c_str()));
   if (stream == nullptr) return DirectoryError(errno, path);
+  KeepAccessTime(::dirfd(stream.get()));
   Directory directory;
   while (true) {
     errno = 0;
@@ -117,14 +145,8 @@ absl::Status RunRemovalStep(const FileStep& step) {
 absl::Status RunLocalStep(const FileStep& step, FileResult& result) {
   if (step.kind == FileStep::kList) {
     ASSIGN_OR_RETURN(result.directory, ReadDirectory(step.path));
-  } else if (step.kind == FileStep::kReadAll) {
-    ASSIGN_OR_RETURN(result.bytes, ReadFile(PosixFileSystem(), step.path, step.size_bytes));
-  } else if (step.kind == FileStep::kReadRange) {
-    ASSIGN_OR_RETURN(const auto file, PosixFileSystem().Open(step.path, OpenMode::kRead));
-    std::string bytes(step.size_bytes, '\0');
-    ASSIGN_OR_RETURN(const size_t read, file->ReadAt(step.offset, bytes.size(), bytes.data()));
-    bytes.resize(read);
-    result.bytes = std::move(bytes);
+  } else if (step.kind == FileStep::kReadAll || step.kind == FileStep::kReadRange) {
+    ASSIGN_OR_RETURN(result.bytes, ReadBytes(step));
   } else if (step.kind == FileStep::kMeasure) {
     struct stat info = {};
     if (::lstat(step.path.c_str(), &info) == 0 && !(S_ISREG(info.st_mode) && info.st_nlink > 1)) {
@@ -191,7 +213,7 @@ PartFile::PartFile(DiskFiles* files, std::string path) : files_(files), path_(st
 absl::StatusOr<size_t> PartFile::ReadAt(uint64_t offset, size_t bytes, char* out) {
   if (files_ == nullptr) {
     if (local_ == nullptr) {
-      ASSIGN_OR_RETURN(local_, PosixFileSystem().Open(path_, OpenMode::kRead));
+      ASSIGN_OR_RETURN(local_, OpenToRead(path_));
     }
     return local_->ReadAt(offset, bytes, out);
   }

@@ -18,12 +18,14 @@ namespace {
 
 constexpr size_t kDirectoriesAhead = 32;
 constexpr size_t kWalkerThreadsMax = 8;
+// A call to another machine costs as much as reading a dozen directories.
+constexpr size_t kDirectoriesPerCallMax = 32;
 
 }  // namespace
 
 KeyWalker::KeyWalker(const Deployment& deployment, std::string bucket, std::string prefix)
     : deployment_(deployment), bucket_(std::move(bucket)), prefix_(std::move(prefix)) {
-  pending_.emplace("", Load{"", AllSets(deployment)});
+  pending_.emplace("", Load{{"", AllSets(deployment)}});
 }
 
 KeyWalker::~KeyWalker() {
@@ -36,40 +38,43 @@ KeyWalker::~KeyWalker() {
 }
 
 void KeyWalker::RunLoads() {
-  Load* load = nullptr;
-  std::unique_ptr<absl::StatusOr<KeyDirectory>> result;
+  const size_t loads_max = deployment_.files == nullptr ? 1 : kDirectoriesPerCallMax;
+  std::vector<Load*> loads;
+  std::vector<DirectoryName> names;
+  std::vector<absl::StatusOr<KeyDirectory>> results;
   while (true) {
     {
       const absl::MutexLock lock(&mu_);
-      if (load != nullptr) {
-        load->result = std::move(result);
-        loaded_.Signal();
-      }
+      for (size_t i = 0; i < loads.size(); ++i)
+        loads[i]->result = std::make_unique<absl::StatusOr<KeyDirectory>>(std::move(results[i]));
+      if (!loads.empty()) loaded_.Signal();
       while (queue_.empty() && !closed_) requested_.Wait(&mu_);
       if (closed_) return;
-      load = queue_.front();
-      queue_.pop_front();
+      loads.clear();
+      names.clear();
+      for (; !queue_.empty() && loads.size() < loads_max; queue_.pop_front())
+        names.push_back(std::move(loads.emplace_back(queue_.front())->name));
+      if (!queue_.empty()) requested_.Signal();
     }
-    result = std::make_unique<absl::StatusOr<KeyDirectory>>(
-        LoadDirectory(deployment_, load->sets, bucket_, load->path));
+    results = LoadDirectories(deployment_, bucket_, names);
   }
 }
 
 absl::StatusOr<KeyDirectory> KeyWalker::TakeFirst() {
-  // Over a network the threads mostly wait.
-  const size_t threads_max = deployment_.files == nullptr ? kWalkerThreadsMax : kDirectoriesAhead;
-  while (threads_.size() < std::min(pending_.size(), threads_max)) {
+  while (threads_.size() < std::min(pending_.size(), kWalkerThreadsMax)) {
     threads_.emplace_back([this] { RunLoads(); });
   }
+  const size_t ahead =
+      deployment_.files == nullptr ? kDirectoriesAhead : 2 * kDirectoriesPerCallMax;
   const absl::MutexLock lock(&mu_);
   auto next = pending_.begin();
   // Requests in batches wake the threads less often.
-  const bool requests = !next->second.is_requested || ++taken_ % (kDirectoriesAhead / 2) == 0;
-  for (size_t i = 0; requests && i < kDirectoriesAhead && next != pending_.end(); ++i, ++next) {
+  const bool requests = !next->second.is_requested || ++taken_ % (ahead / 2) == 0;
+  for (size_t i = 0; requests && i < ahead && next != pending_.end(); ++i, ++next) {
     if (std::exchange(next->second.is_requested, true)) continue;
     queue_.insert(i == 0 ? queue_.begin() : queue_.end(), &next->second);
-    requested_.Signal();
   }
+  if (requests && !queue_.empty()) requested_.Signal();
   const Load& first = pending_.begin()->second;
   while (first.result == nullptr) loaded_.Wait(&mu_);
   return std::move(*pending_.extract(pending_.begin()).mapped().result);
@@ -83,7 +88,7 @@ absl::StatusOr<std::shared_ptr<const StoredKey>> KeyWalker::Next() {
       std::string path = stored.path.empty() ? name : absl::StrCat(stored.path, "/", name);
       std::string key = KeyOfPath(path);
       if (absl::StartsWith(key, prefix_) || absl::StartsWith(prefix_, path + "/")) {
-        pending_.emplace(std::move(key), Load{std::move(path), std::move(sets)});
+        pending_.emplace(std::move(key), Load{{std::move(path), std::move(sets)}});
       }
     }
     if (absl::StartsWith(stored.key, prefix_)) return std::move(directory.stored);

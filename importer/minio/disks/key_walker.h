@@ -25,13 +25,12 @@ class KeyWalker {
   ~KeyWalker();
 
   // The next directory whose key starts with the prefix, also if it has no version; null at the end.
-  // Errors: those of LoadDirectory.
+  // Errors: those of LoadDirectories.
   absl::StatusOr<std::shared_ptr<const StoredKey>> Next();
 
  private:
   struct Load {
-    std::string path;
-    SetIndexes sets;
+    DirectoryName name;  // until a thread takes it
     bool is_requested = false;
     std::unique_ptr<absl::StatusOr<KeyDirectory>> result = nullptr;  // guarded by mu_
   };

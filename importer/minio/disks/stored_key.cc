@@ -2,6 +2,7 @@
 #include "importer/minio/disks/stored_key.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <numeric>
 #include <set>
@@ -22,6 +23,8 @@ namespace ballast::s3::importer::minio {
 namespace {
 
 constexpr char kFinalSlash[] = "__XLDIR__";
+// A larger xl.meta is read alone, so that the response for many directories stays small.
+constexpr uint64_t kBatchedMetaBytesMax = MiB(1);
 
 struct Holder {
   const DiskCopy* copy;
@@ -183,18 +186,22 @@ class DirectoryLoader {
     stored_->key = KeyOfPath(path);
   }
 
-  absl::Status LoadSet(const ErasureSet& set, uint32_t set_index) {
+  // Two for each disk.
+  void AddSteps(const ErasureSet& set, std::vector<FileStep>& steps) const {
+    for (const std::string& disk : set.disks) {
+      const std::string directory = JoinPath(disk, relative_);
+      steps.push_back({FileStep::kList, directory});
+      steps.push_back({FileStep::kReadAll, JoinPath(directory, kMetaFile), kBatchedMetaBytesMax});
+    }
+  }
+
+  // `steps` are those of AddSteps.
+  absl::Status LoadSet(const ErasureSet& set, uint32_t set_index, absl::Span<const FileStep> steps,
+                       absl::Span<FileResult> results) {
     std::vector<const DiskCopy*> copies;
     std::set<std::string> children;
     absl::Status fault;
     size_t listed = 0;
-    std::vector<FileStep> steps;
-    for (const std::string& disk : set.disks) {
-      const std::string directory = JoinPath(disk, relative_);
-      steps.push_back({FileStep::kList, directory});
-      steps.push_back({FileStep::kReadAll, JoinPath(directory, kMetaFile), kMetaFileBytesMax});
-    }
-    std::vector<FileResult> results = RunSteps(stored_->disks, steps);
     for (size_t i = 0; i < steps.size(); i += 2) {
       const std::string& directory = steps[i].path;
       FileResult& listing = results[i];
@@ -280,9 +287,9 @@ class DirectoryLoader {
       file.copy.records = absl::UnimplementedError("it has the format of MinIO before July 2020");
       return &file.copy;
     }
-    if (is_consumed) {
-      meta = RunStep(stored_->disks, {FileStep::kReadAll, JoinPath(directory, kConsumedMetaFile),
-                                      kMetaFileBytesMax});
+    if (is_consumed || absl::IsResourceExhausted(meta.status)) {
+      const std::string path = JoinPath(directory, is_consumed ? kConsumedMetaFile : kMetaFile);
+      meta = RunStep(stored_->disks, {FileStep::kReadAll, path, kMetaFileBytesMax});
     }
     if (IsDiskFault(meta.status)) {
       file.copy.records = absl::DataLossError(meta.status.message());
@@ -324,13 +331,36 @@ SetIndexes AllSets(const Deployment& deployment) {
   return sets;
 }
 
-absl::StatusOr<KeyDirectory> LoadDirectory(const Deployment& deployment, const SetIndexes& sets,
-                                           const std::string& bucket, const std::string& path) {
-  DirectoryLoader loader(deployment.files, bucket, path);
-  for (const uint32_t set : sets) {
-    RETURN_IF_ERROR(ExplainAccess(loader.LoadSet(deployment.sets[set], set)));
+std::vector<absl::StatusOr<KeyDirectory>> LoadDirectories(const Deployment& deployment,
+                                                          const std::string& bucket,
+                                                          absl::Span<const DirectoryName> names) {
+  std::deque<DirectoryLoader> loaders;
+  std::vector<FileStep> steps;
+  for (const DirectoryName& name : names) {
+    const DirectoryLoader& loader = loaders.emplace_back(deployment.files, bucket, name.path);
+    for (const uint32_t set : name.sets) loader.AddSteps(deployment.sets[set], steps);
   }
-  return std::move(loader).Finish();
+  std::vector<FileResult> results = RunSteps(deployment.files, steps);
+  std::vector<absl::StatusOr<KeyDirectory>> directories;
+  directories.reserve(names.size());
+  size_t first = 0;
+  for (size_t i = 0; i < names.size(); ++i) {
+    absl::Status status;
+    for (const uint32_t set : names[i].sets) {
+      const size_t count = 2 * deployment.sets[set].disks.size();
+      if (status.ok()) {
+        status = loaders[i].LoadSet(deployment.sets[set], set, {steps.data() + first, count},
+                                    {results.data() + first, count});
+      }
+      first += count;
+    }
+    if (status.ok()) {
+      directories.emplace_back(std::move(loaders[i]).Finish());
+    } else {
+      directories.emplace_back(ExplainAccess(status));
+    }
+  }
+  return directories;
 }
 
 absl::StatusOr<std::shared_ptr<const StoredKey>> LoadKey(const Deployment& deployment,
@@ -343,8 +373,9 @@ absl::StatusOr<std::shared_ptr<const StoredKey>> LoadKey(const Deployment& deplo
     if (absl::StrContains(enclosed, component)) return std::make_shared<const StoredKey>();
   }
   const std::string path = absl::ConsumeSuffix(&name, "/") ? absl::StrCat(name, kFinalSlash) : key;
-  ASSIGN_OR_RETURN(KeyDirectory directory,
-                   LoadDirectory(deployment, AllSets(deployment), bucket, path));
+  auto directories =
+      LoadDirectories(deployment, bucket, {DirectoryName{path, AllSets(deployment)}});
+  ASSIGN_OR_RETURN(KeyDirectory directory, std::move(directories.front()));
   return std::move(directory.stored);
 }
 

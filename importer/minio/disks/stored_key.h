@@ -94,10 +94,16 @@ struct KeyDirectory {
   std::map<std::string, SetIndexes> children;  // by name, without data directories
 };
 
-// Reads BUCKET/PATH on the disks of `sets`. The faults of disks become problems of versions.
-// PERMISSION_DENIED, UNAVAILABLE. Thread-safe.
-absl::StatusOr<KeyDirectory> LoadDirectory(const Deployment& deployment, const SetIndexes& sets,
-                                           const std::string& bucket, const std::string& path);
+struct DirectoryName {
+  std::string path;  // below the bucket
+  SetIndexes sets;
+};
+
+// Reads each directory on the disks of its sets, usually with one run of steps for all. The faults
+// of disks become problems of versions. PERMISSION_DENIED, UNAVAILABLE. Thread-safe.
+std::vector<absl::StatusOr<KeyDirectory>> LoadDirectories(const Deployment& deployment,
+                                                          const std::string& bucket,
+                                                          absl::Span<const DirectoryName> names);
 
 // The same for a key, on all disks.
 absl::StatusOr<std::shared_ptr<const StoredKey>> LoadKey(const Deployment& deployment,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballastd/minio/machines.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
@@ -13,7 +15,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/synchronization/notification.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/identity/access_keys.h"
 #include "common/base/byte_units.h"
@@ -184,12 +185,31 @@ constexpr int kFileServiceThreads = 16;
 constexpr size_t kPieceBytesMax = MiB(1);
 constexpr size_t kPieceOverheadBytes = 64;
 constexpr uint64_t kReadBytesPerCallMax = GiB(4);
-// Several threads keep hard disks busy. One for each step would cost more than steps that are cached.
-constexpr size_t kStepsPerThread = 4;
+constexpr size_t kStepsBetweenWaitChecks = 4;
+constexpr int64_t kWaitsForDiskMin = 3;  // between two checks; fewer may be for locks
 
-// Such steps are short, and may run in any order.
-bool ReadsMetadata(const FileStep& step) {
-  return step.kind <= FileStep::kMeasure && step.kind != FileStep::kReadRange;
+int64_t CountWaitsOfThread() {
+  rusage usage = {};
+  ::getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_nvcsw;
+}
+
+// Calls run(i) for each step. Reads of metadata get more threads once they wait for a disk, so that
+// it has a queue. Threads would cost more than the reads of cached files.
+void ForEachStep(absl::Span<const FileStep> steps, absl::FunctionRef<void(size_t)> run) {
+  const bool may_overlap = absl::c_all_of(steps, [](const FileStep& step) {
+    return step.kind == FileStep::kList || step.kind == FileStep::kReadAll;
+  });
+  int64_t waits = CountWaitsOfThread();
+  size_t done = 0;
+  while (done < steps.size()) {
+    run(done++);
+    if (!may_overlap || done % kStepsBetweenWaitChecks != 0) continue;
+    const int64_t before = std::exchange(waits, CountWaitsOfThread());
+    if (waits - before >= kWaitsForDiskMin) break;
+  }
+  RunInParallel(
+      steps.size() - done, [&](size_t i) { run(done + i); }, kFileServiceThreads);
 }
 
 // Collects results in messages of bounded size, sends them, and deletes itself.
@@ -284,12 +304,10 @@ absl::Status RunOfferedSteps(const MinioFileService::Offer& offer,
   }
   std::vector<FileResult> results(steps.size());
   std::atomic<uint64_t> bytes = 0;
-  const auto run = [&](size_t i) {
+  ForEachStep(steps, [&](size_t i) {
     if (bytes <= kReadBytesPerCallMax) results[i] = RunOfferedStep(offer, steps[i]);
     bytes += results[i].bytes.size();
-  };
-  const size_t threads = absl::c_all_of(steps, ReadsMetadata) ? steps.size() / kStepsPerThread : 1;
-  RunInParallel(steps.size(), run, std::min<size_t>(threads, kFileServiceThreads));
+  });
   if (bytes > kReadBytesPerCallMax) return absl::ResourceExhaustedError("the call reads too much");
   for (size_t i = 0; i < steps.size(); ++i) {
     stream.Add(static_cast<uint32_t>(i), std::exchange(results[i], {}));
@@ -354,7 +372,6 @@ constexpr absl::Duration kOutagePause = absl::Milliseconds(500);
 constexpr absl::Duration kOutageLogInterval = absl::Seconds(10);
 // Keeps a request with paths of the greatest length below the limit of a message.
 constexpr size_t kStepsPerCallMax = 512;
-constexpr int kBatchesInFlightMax = 2;
 
 struct FileCall {
   std::vector<size_t> indexes;  // of its steps among all
@@ -395,77 +412,37 @@ absl::StatusOr<std::vector<FileResult>> ReceiveResults(const std::string& host, 
 RemoteDisks::RemoteDisks(Options options, const client::Cancellation& cancel)
     : options_(std::move(options)), cancel_(cancel) {}
 
-struct RemoteDisks::Batch {
-  std::vector<FileStep> steps;
-  std::vector<FileResult> results;
-  absl::Notification done;
-};
-
 std::vector<FileResult> RemoteDisks::Run(absl::Span<const FileStep> steps) {
+  std::vector<FileResult> results(steps.size());
+  std::set<size_t> open;
   const std::string own = options_.own_host + "/";
   // The service names the file systems, and guards the removals.
   const bool only_reads = std::ranges::all_of(
       steps, [](const FileStep& step) { return step.kind < FileStep::kMeasure; });
-  const auto is_remote = [&](const FileStep& step) {
-    return !only_reads || !step.path.starts_with(own);
-  };
-  std::vector<FileStep> remote;
-  absl::c_copy_if(steps, std::back_inserter(remote), is_remote);
-  std::vector<FileResult> received =
-      !remote.empty() && absl::c_all_of(remote, ReadsMetadata) ? CallInBatch(remote) : Call(remote);
-  std::vector<FileResult> results;
-  results.reserve(steps.size());
-  auto next = received.begin();
-  for (FileStep step : steps) {
-    if (is_remote(step)) {
-      results.push_back(std::move(*next++));
+  std::vector<FileStep> local;
+  std::vector<FileResult*> local_results;
+  for (size_t i = 0; i < steps.size(); ++i) {
+    if (!only_reads || !steps[i].path.starts_with(own)) {
+      open.insert(open.end(), i);
       continue;
     }
-    step.path.erase(0, own.size() - 1);
-    results.push_back(s3::importer::minio::RunStep(nullptr, step));
+    local.emplace_back(steps[i]).path.erase(0, own.size() - 1);
+    local_results.push_back(&results[i]);
   }
-  return results;
-}
-
-std::vector<FileResult> RemoteDisks::CallInBatch(const std::vector<FileStep>& steps) {
-  std::shared_ptr<Batch> batch;
-  std::ptrdiff_t first = 0;
-  {
-    const absl::MutexLock lock(&mu_);
-    if (waiting_ == nullptr) waiting_ = std::make_shared<Batch>();
-    batch = waiting_;
-    first = std::ssize(batch->steps);
-    batch->steps.insert(batch->steps.end(), steps.begin(), steps.end());
-    if (first == 0) {
-      mu_.Await(absl::Condition(
-          +[](int* count) { return *count < kBatchesInFlightMax; }, &batches_in_flight_));
-      ++batches_in_flight_;
-      waiting_ = nullptr;
-    }
-  }
-  if (first == 0) {
-    batch->results = Call(batch->steps);
-    batch->done.Notify();
-    const absl::MutexLock lock(&mu_);
-    --batches_in_flight_;
-  }
-  batch->done.WaitForNotification();
-  const auto own = std::make_move_iterator(batch->results.begin() + first);
-  return {own, own + std::ssize(steps)};
-}
-
-std::vector<FileResult> RemoteDisks::Call(const std::vector<FileStep>& steps) {
-  std::vector<FileResult> results(steps.size());
-  std::set<size_t> open;
-  for (size_t i = 0; i < steps.size(); ++i) open.insert(open.end(), i);
-  size_t steps_max = kStepsPerCallMax;
+  const auto run_local = [&] {
+    ForEachStep(local, [&](size_t i) {
+      *local_results[i] = s3::importer::minio::RunStep(nullptr, local[i]);
+    });
+    local.clear();
+  };
+  if (open.empty()) run_local();
   while (!open.empty()) {
     std::map<std::string, FileCall> calls;
     for (const size_t index : open) {
       const FileStep& step = steps[index];
       const std::string host = step.path.substr(0, step.path.find('/'));
       FileCall& call = calls[host];
-      if (call.indexes.size() == steps_max) continue;
+      if (call.indexes.size() == kStepsPerCallMax) continue;
       call.indexes.push_back(index);
       v1::AccessMinioRequest::Step& sent = *call.request.add_steps();
       sent.set_kind(step.kind);
@@ -478,14 +455,11 @@ std::vector<FileResult> RemoteDisks::Call(const std::vector<FileStep>& steps) {
       call.stub = v1::MinioFiles::NewStub(channels_.Get(host));
       call.reader = call.stub->AccessMinio(&call.context, call.request);
     }
+    run_local();  // while the other machines read
     absl::Status outage;
     for (auto& [host, call] : calls) {
       auto received = ReceiveResults(host, call);
-      if (absl::IsResourceExhausted(received.status()) && call.indexes.size() > 1) {
-        steps_max = call.indexes.size() / 2;  // together they read too much
-      } else if (!received.ok()) {
-        outage = NoteOutage(host, received.status());
-      }
+      if (!received.ok()) outage = NoteOutage(host, received.status());
       for (size_t i = 0; received.ok() && i < received->size(); ++i) {
         results[call.indexes[i]] = std::move((*received)[i]);
         open.erase(call.indexes[i]);

@@ -126,12 +126,6 @@ class RemoteDisks final : public s3::importer::minio::DiskFiles {
   bool TakeOutage();
 
  private:
-  struct Batch;
-  using Steps = std::vector<s3::importer::minio::FileStep>;
-
-  // Shares the calls with other threads, because a call costs more than reading a key. Requires: a step.
-  std::vector<s3::importer::minio::FileResult> CallInBatch(const Steps& steps);
-  std::vector<s3::importer::minio::FileResult> Call(const Steps& steps);
   // Logs it now and then, and returns it as UNAVAILABLE.
   absl::Status NoteOutage(const std::string& host, const absl::Status& failure);
 
@@ -139,8 +133,6 @@ class RemoteDisks final : public s3::importer::minio::DiskFiles {
   const client::Cancellation& cancel_;
   ChannelPool channels_;
   mutable absl::Mutex mu_;
-  std::shared_ptr<Batch> waiting_ ABSL_GUARDED_BY(mu_);  // its first caller sends it
-  int batches_in_flight_ ABSL_GUARDED_BY(mu_) = 0;
   int64_t last_write_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<std::string, int64_t> last_write_by_host_ ABSL_GUARDED_BY(mu_);
   bool had_outage_ ABSL_GUARDED_BY(mu_) = false;

@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <atomic>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/byte_units.h"
 #include "common/base/uuid.h"
-#include "common/env/optional_thread.h"
 #include "common/rpc/server/grpc_server.h"
 #include "gmock/gmock.h"
+#include "importer/minio/disks/key_walker.h"
 #include "importer/s3/destination_space.h"
 #include "programs/ballastd/minio/check.h"
 #include "programs/ballastd/minio/hosts.h"
@@ -142,20 +148,64 @@ TEST_F(MinioFilesTest, ReadsMoreThanFitsInAMessageOrACall) {
   EXPECT_TRUE(absl::IsNotFound(Step(FileStep::kList, "/files/other").status));
 }
 
-TEST_F(MinioFilesTest, ThreadsThatShareCallsGetTheirOwnResultsInOrder) {
-  constexpr size_t kKeys = 32;
-  const auto path = [](size_t key) { return absl::StrCat("/files/", key % kKeys, "/xl.meta"); };
-  for (size_t key = 0; key < kKeys; ++key) Write(path(key), path(key));
-  RunInParallel(kKeys, [&](size_t first) {
-    for (size_t count = 1; count < 12; ++count) {
-      std::vector<FileStep> steps(count);
-      for (size_t i = 0; i < count; ++i)
-        steps[i] = {FileStep::kReadAll, Remote(path(first + i)), 99};
-      const std::vector<FileResult> results = disks_.Run(steps);
-      ASSERT_EQ(results.size(), count);
-      for (size_t i = 0; i < count; ++i) EXPECT_EQ(results[i].bytes, path(first + i));
+TEST_F(MinioFilesTest, AWalkReadsManyKeysInOneCall) {
+  namespace minio = s3::importer::minio;
+  struct CountedFiles final : minio::DiskFiles {
+    std::vector<FileResult> Run(absl::Span<const FileStep> steps) override {
+      ++calls;
+      return inner->Run(steps);
     }
-  });
+    minio::DiskFiles* inner = nullptr;
+    std::atomic<int> calls = 0;
+  } files;
+  files.inner = &disks_;
+  std::map<std::string, std::string> written;
+  for (int key = 0; key < 300; ++key) written[absl::StrCat(key)] = absl::StrCat("meta of ", key);
+  written["150"].resize(MiB(2));  // too large to share a call
+  for (const auto& [key, meta] : written) Write(absl::StrCat("/many/", key, "/xl.meta"), meta);
+
+  const minio::Deployment deployment{"id", {{1, {Remote("")}}}, {}, &files};
+  minio::KeyWalker walker(deployment, "many", "");
+  ASSERT_TRUE(walker.Next().ok());  // the bucket's directory
+  for (const auto& [key, meta] : written) {
+    const auto stored = walker.Next().value_or(nullptr);
+    ASSERT_NE(stored, nullptr);
+    EXPECT_EQ(stored->key, key);
+    ASSERT_EQ(stored->files.size(), 1);
+    EXPECT_TRUE(stored->files.front().bytes == meta) << key;
+  }
+  EXPECT_LE(files.calls, 15);
+}
+
+TEST_F(MinioFilesTest, ReadingKeepsAccessTimes) {
+  for (const auto& [kind, path] : {std::pair(FileStep::kList, "/files/key"),
+                                   std::pair(FileStep::kReadAll, "/files/key/xl.meta")}) {
+    const timespec times[] = {{.tv_sec = 1, .tv_nsec = 0}, {.tv_sec = 2, .tv_nsec = 0}};
+    ASSERT_EQ(::utimensat(AT_FDCWD, (disk_ + path).c_str(), times, 0), 0);
+    EXPECT_TRUE(Step(kind, path).status.ok());
+    struct stat facts = {};
+    ASSERT_EQ(::stat((disk_ + path).c_str(), &facts), 0);
+    EXPECT_EQ(facts.st_atime, 1) << path;
+  }
+}
+
+// A FIFO stands for a slow disk: opening it waits for a writer.
+TEST_F(MinioFilesTest, ReadsOverlapOnceTheyHaveWaited) {
+  std::vector<FileStep> steps;
+  for (int key = 0; key < 8; ++key) {
+    const std::string path = absl::StrCat("/files/", key, "/xl.meta");
+    std::filesystem::create_directories(ParentPath(disk_ + path));
+    ASSERT_EQ(::mkfifo((disk_ + path).c_str(), 0600), 0);
+    steps.push_back({FileStep::kReadAll, Remote(path), 1});
+  }
+  const std::jthread reader([&] { disks_.Run(steps); });
+  for (const int key : {0, 1, 2, 3, 7, 6, 5, 4}) {
+    const std::string path = absl::StrCat(disk_, "/files/", key, "/xl.meta");
+    int descriptor = -1;
+    while ((descriptor = ::open(path.c_str(), O_WRONLY | O_NONBLOCK | O_CLOEXEC)) < 0)
+      std::this_thread::yield();
+    ::close(descriptor);
+  }
 }
 
 TEST_F(MinioFilesTest, OffersOnlyMiniosFiles) {
