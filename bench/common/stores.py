@@ -80,12 +80,12 @@ class Store:
             raise http.client.HTTPException(f"{self.name}: {method} {path}: {response.status} {content[:500]!r}")
         return content
 
-    def retry(self, method: str, path: str, body: bytes = b"") -> bytes:
+    def retry(self, method: str, path: str, body: bytes = b"", **query: str) -> bytes:
         """Repeats a request until the store has started."""
         end = time.monotonic() + self.arguments.start_seconds
         while True:
             try:
-                return self.request(method, path, body)
+                return self.request(method, path, body, **query)
             except (OSError, http.client.HTTPException):
                 if time.monotonic() > end or any(process.poll() is not None for process in self._processes()):
                     raise
@@ -184,6 +184,9 @@ class Minio(Store):
         for machine in self.machines:
             poll_until(lambda: "API: " in machine.log("minio") + (machine.home / "minio.out").read_text(),
                        TIMEOUT_SECONDS, f"MinIO serves on {machine}")
+        if self.machines[2:]:
+            # It serves as soon as it has a quorum. This succeeds when the other machines have one without it.
+            self.retry("GET", "/minio/health/cluster", maintenance="true")
 
 
 class Garage(Store):
