@@ -182,6 +182,15 @@ class GrpcFaultsTest(unittest.TestCase):
         with self.steps(responds(*responses)), self.client.stream("k") as pieces:
             self.assertEqual([type(next(pieces)) for _ in range(3)], [bytes] * 3)
 
+    def test_large_pieces_are_verified(self):
+        first = content(DATA[:MIB], DATA[:2 * MIB])
+        for last in (DATA[:MIB], DATA[MIB:2 * MIB + 1]):
+            with self.steps(responds(first, wire.GetResponse(data=last)), raises=ballast.ChecksumMismatch):
+                self.client.get("k")
+            with self.steps(responds(first, wire.GetResponse(data=last))), self.client.stream("k") as pieces:
+                self.assertTrue(next(pieces) == DATA[:MIB])
+                self.assertRaises(ballast.ChecksumMismatch, next, pieces)
+
     def test_a_large_get_to_a_file_reports_the_failure_of_either_side(self):
         directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
         pieces = [content(DATA[start:start + MIB], DATA) for start in range(0, len(DATA), MIB)]
