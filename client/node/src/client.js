@@ -8,7 +8,7 @@ const path = require("node:path");
 const { Readable } = require("node:stream");
 const { adminOver } = require("./admin");
 const { grpcTransport } = require("./admin_grpc");
-const { release } = require("./buffers");
+const { join } = require("./buffers");
 const { Cluster } = require("./cluster");
 const { download, objectInfoOf } = require("./download");
 const { ObjectChangedError, checkWholeNumbers, invalidArgument } = require("./errors");
@@ -86,13 +86,7 @@ class Client {
   get(key, options = {}) {
     return untilUnchanged(async () => {
       const { object, length, pieces } = await this.#open(key, options, constants.MAX_LENGTH);
-      const data = Buffer.allocUnsafe(length);
-      let filled = 0;
-      for await (const piece of pieces) {
-        filled += piece.copy(data, filled);
-        release(piece);
-      }
-      return { ...object, data };
+      return { ...object, data: await join(pieces, length) };
     });
   }
 

@@ -17,6 +17,7 @@ import * as ballast from "ballast-store";
 const internal = createRequire(createRequire(import.meta.url).resolve("ballast-store"));
 const grpc = internal("@grpc/grpc-js");
 const { adminMethods, objectMethod } = internal("./protos");
+const { join } = internal("./buffers");
 const { crc32c, portableCrc32c } = internal("./checksums");
 const { writePieces } = internal("./file_writer");
 
@@ -317,4 +318,11 @@ test("over HTTP a silent server is left, and a busy one is not", async (t) => {
   ]);
   assert.deepEqual(results.slice(0, 3), [{ version: "1" }, [{}, { done: true }], { id: "new" }]);
   assert.deepEqual(requests.sort(), ["Describe", "WatchMaintenance"]);
+});
+
+test("pieces that arrive at once are not overwritten while a large result is populated", async () => {
+  const sizes = [1, 9 * MIB, ...Array(24).fill(MIB - 1), 5];
+  const pieces = () => sizes.map((size, number) => Buffer.alloc(size, number + 1));
+  const expected = Buffer.concat(pieces());
+  assert.ok(expected.equals(await join(pieces(), expected.length)));
 });
