@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 "use strict";
 
+const diagnostics = require("node:diagnostics_channel");
 const fs = require("node:fs");
 const path = require("node:path");
 const grpc = require("@grpc/grpc-js");
@@ -15,8 +16,10 @@ const SILENT_TICKS_MAX = 3;
 const IDLE_MS_MAX = 60_000;
 const PING_METHOD = "/grpc.health.v1.Health/Check"; // any response is a sign of life
 const { CONNECTING, READY } = grpc.connectivityState;
+const USER_AGENT = `ballast-store/${version}`;
+const FRAME_BYTES_MAX = 2 << 20;
 const CHANNEL_OPTIONS = {
-  "grpc.primary_user_agent": `ballast-store/${version}`,
+  "grpc.primary_user_agent": USER_AGENT,
   "grpc.ssl_target_name_override": SERVER_NAME,
   "grpc.max_receive_message_length": 64 << 20,
   "grpc-node.flow_control_window": 4 << 20,
@@ -25,6 +28,16 @@ const CHANNEL_OPTIONS = {
   "grpc.enable_retries": 0,
   "grpc.enable_channelz": 0,
 };
+
+// With HTTP/2's default frames of 16 KiB, a download is a quarter slower. grpc-js has no option for their size.
+const sessionsWithLargeFrames = new WeakSet();
+diagnostics.subscribe("http2.client.stream.created", (message) => {
+  const { session, sentHeaders } = /** @type {{stream: import("node:http2").ClientHttp2Stream}} */ (message).stream;
+  if (!session || sessionsWithLargeFrames.has(session)) return;
+  if (!String(sentHeaders?.["user-agent"]).startsWith(USER_AGENT)) return;
+  sessionsWithLargeFrames.add(session);
+  session.settings({ maxFrameSize: FRAME_BYTES_MAX });
+});
 
 /**
  * @typedef {{ca: Buffer, cert?: Buffer, key?: Buffer}} Credentials

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import diagnostics from "node:diagnostics_channel";
 import { once } from "node:events";
 import http from "node:http";
 import { createRequire } from "node:module";
@@ -75,6 +76,18 @@ async function scripted(context, name, ...script) {
 
 test("the portable checksum equals the native one", () => {
   assert.equal(portableCrc32c(Buffer.from("def"), portableCrc32c(Buffer.from("abc"))), object.crc32c);
+});
+
+test("a server may send a message in one frame", async (t) => {
+  let frameBytes = 0;
+  const note = ({ stream }) => {
+    frameBytes = stream.session.remoteSettings.maxFrameSize;
+  };
+  diagnostics.subscribe("http2.server.stream.start", note);
+  t.after(() => diagnostics.unsubscribe("http2.server.stream.start", note));
+  const { client } = await scripted(t, "Get", [{ object, data: Buffer.from("abcdef") }]);
+  await client.get("k");
+  assert.ok(frameBytes > MIB, `${frameBytes}`);
 });
 
 test("a lost put is repeated only without a precondition", async (t) => {
