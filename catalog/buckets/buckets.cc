@@ -17,16 +17,15 @@
 #include "catalog/documents/setting_table.h"
 #include "catalog/keys/auto_encryption.h"
 #include "catalog/protocol/errors.h"
+#include "catalog/records/parallel_calls.h"
 #include "catalog/records/records.h"
 #include "client/health/protection.h"
-#include "client/master/writer_scope.h"
 #include "client/object/uploads.h"
 #include "client/object/versions.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/clock_sync.h"
-#include "common/env/optional_thread.h"
 #include "common/types/error.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
@@ -343,19 +342,16 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
   none.set_revision(deleted.generation);
   absl::StatusOr<bool> kept;
   absl::Status removed;
-  absl::Status unprotected;
   // Each step waits for a server. Their order does not matter, because a crash repeats all three.
-  RunInParallel(3, [&, writer = client::WriterScope::Current()](size_t step) {
-    const client::WriterScope scope(writer);
-    if (step == 0) kept = DeletedBuckets(client_).Keep(deleted, key);
-    if (step == 1) removed = SetShardRules(client_, none);
-    if (step == 2) unprotected = client::EndBucketProtection(client_, deleted.name);
-  });
-  RETURN_IF_ERROR(kept.status());
+  RETURN_IF_ERROR(client::CallInParallel(3, [&](int step) {
+    if (step == 0) return (kept = DeletedBuckets(client_).Keep(deleted, key)).status();
+    if (step == 1) return client::EndBucketProtection(client_, deleted.name);
+    removed = SetShardRules(client_, none);
+    return absl::OkStatus();
+  }));
   const bool is_full =
       ReasonOf(removed) == v1::REASON_NO_SPACE || ReasonOf(removed) == v1::REASON_METADATA_FULL;
   if (*kept || HasShardRules(deleted) || !is_full) RETURN_IF_ERROR(removed);
-  RETURN_IF_ERROR(unprotected);
   const absl::Status status = BucketRecords(client_).RemoveIf(deleted.name, deleted.generation);
   const v1::Reason reason = ReasonOf(status);
   return reason == v1::REASON_OBJECT_NOT_FOUND || reason == v1::REASON_GENERATION_MISMATCH
