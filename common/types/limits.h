@@ -47,7 +47,8 @@ inline constexpr size_t kProtectionsMax = 1000;
 // --- messages -----------------------------------------------------------------------------------
 // Payload of one bulk message: whole blocks, so that each carries its checksums.
 inline constexpr uint64_t kBulkPayloadBytesMax = MiB(1);
-inline constexpr uint32_t kSmallChunksPerCallMax = 256;  // of WriteSmallChunks
+inline constexpr uint32_t kSmallChunksPerCallMax = 256;  // of WriteSmallChunks and LinkChunks
+inline constexpr size_t kPartDigestBytes = 16;
 inline constexpr size_t kInlineBytesDefault = KiB(4);
 inline constexpr size_t kInlineBytesMax = KiB(64);
 inline constexpr size_t kMessageBytesMax = MiB(4);
@@ -114,7 +115,8 @@ static_assert(kRegistryBytesMax + KiB(64) <= kMessageBytesMax);
 static_assert(kReplyBytesTarget + KiB(512) <= kMessageBytesMax);
 static_assert(kInlineBytesDefault <= kInlineBytesMax);
 static_assert(kAllocateChunksMax <= kDraftHandlesMax && kSealChunksMax * 64 <= kLogEntryBytesMax);
-static_assert(kUploadPartsMax * sizeof(uint64_t) + kKeyBytesMax + kUserMetadataBytesMax + KiB(4) <=
+static_assert(kUploadPartsMax * (sizeof(uint64_t) + kPartDigestBytes) + kKeyBytesMax +
+                  kUserMetadataBytesMax + KiB(4) <=
               kLogEntryBytesMax);
 static_assert(kInlineBytesMax + kKeyBytesMax + kUserMetadataBytesMax + KiB(4) <= kLogEntryBytesMax);
 static_assert(kMinReplicasDefault <= kReplicasDefault && kReplicasDefault <= kReplicasMax);

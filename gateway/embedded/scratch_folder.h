@@ -49,6 +49,9 @@ class UnsyncedFileSystem final : public FileSystem {
   absl::Status RenameExclusive(const std::string& from, const std::string& to) override {
     return base_.RenameExclusive(from, to);
   }
+  absl::Status Link(const std::string& from, const std::string& to) override {
+    return base_.Link(from, to);
+  }
   absl::Status Remove(const std::string& path) override { return base_.Remove(path); }
   absl::Status CreateDir(const std::string& path) override { return base_.CreateDir(path); }
   absl::StatusOr<std::vector<std::string>> List(const std::string& path) override {

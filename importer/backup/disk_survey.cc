@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
@@ -85,10 +84,8 @@ absl::StatusOr<std::vector<ChunkHandle>> ListChunks(FileSystem& fs, const std::s
     if (absl::IsNotFound(names.status())) continue;
     RETURN_IF_ERROR(names.status());
     for (const std::string& name : *names) {
-      uint64_t value = 0;
-      if (absl::SimpleHexAtoi(name, &value) && ChunkHandle(value).ToString() == name) {
-        handles.emplace_back(value);
-      }
+      if (const auto handle = chunkserver::StoreLayout::HandleOfName(name))
+        handles.push_back(*handle);
     }
   }
   return handles;

@@ -9,8 +9,8 @@ ballast_library(chunkserver_core
 
 ballast_library(chunkserver_store
   SOURCES
-    store/chunk_store.cc store/chunk_store_containers.cc store/chunk_store_disk.cc store/chunk_store_upkeep.cc
-    store/chunk_verification.cc store/chunk_writer.cc store/compaction.cc store/container_file.cc
+    store/chunk_store.cc store/chunk_store_containers.cc store/chunk_store_disk.cc store/chunk_store_links.cc
+    store/chunk_store_upkeep.cc store/chunk_verification.cc store/chunk_writer.cc store/compaction.cc store/container_file.cc
     store/container_set.cc store/file_commits.cc store/label_store.cc store/migrations.cc store/recovery.cc
     store/server_identity.cc store/stall_monitor.cc store/stored_index.cc
   DEPS chunkserver_core common_env)

@@ -417,6 +417,12 @@ bool Server::WriteOwn(const v1::WriteSmallChunksRequest& request,
          state_->service_->WriteOwn(request, response, done);
 }
 
+bool Server::LinkOwn(const v1::LinkChunksRequest& request, v1::LinkChunksResponse& response,
+                     const WriteDone& done) {
+  return request.server_id() == identity().server_id() &&
+         state_->service_->LinkOwn(request, response, done);
+}
+
 void Server::State::Fail(const absl::Status& status) {
   if (!failed_.exchange(true)) {
     on_failure_(status);

@@ -58,6 +58,8 @@ class Server {
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle);
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
                 const WriteDone& done);
+  bool LinkOwn(const v1::LinkChunksRequest& request, v1::LinkChunksResponse& response,
+               const WriteDone& done);
   bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
                      const WriteDone& done);
   // Likewise: as in OwnChunkServers.

@@ -74,7 +74,7 @@ def replicas(directory: Path) -> dict[str, Replica]:
     for path in directory.glob("chunks/??/*"):
         with contextlib.suppress(FileNotFoundError):
             facts = path.stat()
-            found[path.name] = Replica(path, facts.st_ino, CHUNK_DATA_OFFSET, facts.st_size - CHUNK_DATA_OFFSET,
+            found[path.stem] = Replica(path, facts.st_ino, CHUNK_DATA_OFFSET, facts.st_size - CHUNK_DATA_OFFSET,
                                        packed=False)
     for _ in range(2):  # compaction can move a chunk to a container that has already been read
         for path in directory.glob("containers/*"):

@@ -13,6 +13,7 @@
 namespace ballast::testing {
 
 struct MemFileSystem::Node {
+  std::set<std::string> links;  // the names that Link has given it
   bool folder = false;
   std::string content;          // what readers see
   std::string durable_content;  // what was synced
@@ -225,10 +226,10 @@ void MemFileSystem::MakeDurable(const Change& change) {
   }
   if (!change.renamed_from.empty()) {
     if (change.node->folder) RenameBelow(change.renamed_from, change.path, durable_names_);
-    // A file has one name: an earlier one, whose own change may have been lost, goes as well.
-    for (auto it = durable_names_.begin(); it != durable_names_.end();) {
-      it = it->second == change.node ? durable_names_.erase(it) : std::next(it);
-    }
+    // An earlier name, whose own change may have been lost, goes as well.
+    std::erase_if(durable_names_, [&](const auto& name) {
+      return name.second == change.node && !change.node->links.contains(name.first);
+    });
   }
   durable_names_[change.path] = change.node;
 }
@@ -251,8 +252,9 @@ absl::Status MemFileSystem::CheckRead(absl::string_view verb, const std::string&
 
 uint64_t MemFileSystem::UsedBytes() const {
   uint64_t used = 0;
+  std::set<const Node*> linked;
   for (const auto& [path, node] : names_) {
-    used += node->content.size();
+    if (node->links.empty() || linked.insert(node.get()).second) used += node->content.size();
   }
   return used;
 }
@@ -328,6 +330,22 @@ absl::Status MemFileSystem::RenameImpl(const std::string& from, const std::strin
   names_.erase(from);
   pending_.push_back(
       Change{.folder = ParentPath(to), .path = to, .node = node, .renamed_from = from});
+  return absl::OkStatus();
+}
+
+absl::Status MemFileSystem::Link(const std::string& from, const std::string& to) {
+  RETURN_IF_ERROR(Begin(absl::StrCat("link ", from, " ", to)));
+  absl::MutexLock lock(&mu_);
+  const auto node = Find(from);
+  if (node == nullptr || Find(ParentPath(to)) == nullptr) {
+    return absl::NotFoundError(absl::StrCat("link ", from, " to ", to, ": no such file"));
+  }
+  if (!names_.emplace(to, node).second) {
+    return absl::AlreadyExistsError(absl::StrCat("link to ", to, ": exists"));
+  }
+  node->links.insert(to);
+  pending_.push_back(
+      Change{.folder = ParentPath(to), .path = to, .node = node, .renamed_from = {}});
   return absl::OkStatus();
 }
 

@@ -303,6 +303,10 @@ class PosixFs final : public FileSystem {
     return IsUnsupported(errno) ? RenameIfAbsent(from, to) : ErrnoStatus(errno, "rename to", to);
   }
 
+  absl::Status Link(const std::string& from, const std::string& to) override {
+    return link(from.c_str(), to.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "link", to);
+  }
+
   absl::Status Remove(const std::string& path) override {
     return remove(path.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "remove", path);
   }

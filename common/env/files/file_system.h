@@ -110,6 +110,12 @@ class FileSystem {
   // As Rename, but ALREADY_EXISTS if `to` exists, which is then untouched.
   virtual absl::Status RenameExclusive(const std::string& from, const std::string& to) = 0;
 
+  // Gives the file `from` the further name `to`. Durable after SyncDir of the folder of `to`. ALREADY_EXISTS if `to`
+  // exists. Other errors can mean that the file system has no hard links, or that the file has too many.
+  virtual absl::Status Link(const std::string& /*from*/, const std::string& to) {
+    return absl::UnimplementedError(to + ": this file system has no links");
+  }
+
   virtual absl::Status Remove(const std::string& path) = 0;
 
   // Creates one folder; an existing folder is OK. Durable after SyncDir of its parent.

@@ -23,6 +23,9 @@ class ForwardingFileSystem : public FileSystem {
   absl::Status RenameExclusive(const std::string& from, const std::string& to) override {
     return self().Call(&FileSystem::RenameExclusive, from, to);
   }
+  absl::Status Link(const std::string& from, const std::string& to) override {
+    return self().Call(&FileSystem::Link, from, to);
+  }
   absl::Status Remove(const std::string& path) override {
     return self().Call(&FileSystem::Remove, path);
   }

@@ -28,6 +28,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.ChunkData/WriteSmallChunks", kAllRoles},
     {"/ballast.v1.ChunkData/ReadChunk", kAllRoles},
     {"/ballast.v1.ChunkData/CopyChunk", kAllRoles},
+    {"/ballast.v1.ChunkData/LinkChunks", kAllRoles},
     {"/ballast.v1.ChunkData/StatChunk", kAllRoles},
     {"/ballast.v1.ChunkData/GetServerStatus", kAllRoles},
 

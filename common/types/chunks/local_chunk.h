@@ -15,6 +15,8 @@
 
 namespace ballast {
 namespace v1 {
+class LinkChunksRequest;
+class LinkChunksResponse;
 class WriteSmallChunksRequest;
 class WriteSmallChunksResponse;
 }  // namespace v1
@@ -64,6 +66,11 @@ class OwnChunkServers {
   // As WriteOwn, for one chunk of any length. It has the outcomes of WriteChunk.
   virtual bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
                              const WriteDone& done) const = 0;
+  // As WriteOwn, for LinkChunks.
+  virtual bool LinkOwn(const v1::LinkChunksRequest& /*request*/,
+                       v1::LinkChunksResponse& /*response*/, const WriteDone& /*done*/) const {
+    return false;
+  }
   // Starts to open the chunk and to read a range of it into the page cache, if its server is in this
   // process, and returns whether it did. `done` runs on another thread.
   virtual bool LoadOwnChunk(const std::string& /*server_id*/, const ChunkRange& /*range*/,

@@ -239,7 +239,7 @@ void AddHoldVerb(Verbs& verbs) {
       .Footer(
           "Run it on the machine that has the disks, as root or as the user of ballastd, and copy "
           "all disks and metadata directories. It exits with the program's status, or with 125 if "
-          "the hold failed.\nExample: ballast hold -- rsync -aS --delete /srv/disk1 /srv/disk2 "
+          "the hold failed.\nExample: ballast hold -- rsync -aSH --delete /srv/disk1 /srv/disk2 "
           "/mnt/backup/");
 }
 

@@ -469,6 +469,12 @@ bool DiskKeeper::LoadOwnChunk(const std::string& server_id, const ChunkRange& ra
       [&](chunkserver::Server& server) { return server.LoadOwnChunk(server_id, range, done); });
 }
 
+bool DiskKeeper::LinkOwn(const v1::LinkChunksRequest& request, v1::LinkChunksResponse& response,
+                         const WriteDone& done) const {
+  return AnyServer(
+      [&](chunkserver::Server& server) { return server.LinkOwn(request, response, done); });
+}
+
 bool DiskKeeper::WriteOwn(const v1::WriteSmallChunksRequest& request,
                           v1::WriteSmallChunksResponse& response, const WriteDone& done) const {
   return AnyServer(

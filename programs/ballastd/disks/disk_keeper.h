@@ -116,6 +116,8 @@ class DiskKeeper : public OwnChunkServers {
                                      ChunkHandle handle) const override;
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
                 const WriteDone& done) const override;
+  bool LinkOwn(const v1::LinkChunksRequest& request, v1::LinkChunksResponse& response,
+               const WriteDone& done) const override;
   bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
                      const WriteDone& done) const override;
   bool LoadOwnChunk(const std::string& server_id, const ChunkRange& range,

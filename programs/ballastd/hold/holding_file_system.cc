@@ -224,7 +224,7 @@ absl::StatusOr<std::unique_ptr<File>> HoldingFileSystem::Open(const std::string&
   const Change change(*this, path);
   const bool hidden = IsHidden(path);
   const bool transient = KindOf(path) == Kind::kTransient;
-  // Files with data get their names only by a rename.
+  // Files with data get their names only by a rename or a link.
   if (hidden && (mode == OpenMode::kReadWrite || !transient)) return WasRemoved(path);
   ASSIGN_OR_RETURN(std::unique_ptr<File> file, base_.Open(path, hidden ? OpenMode::kCreate : mode));
   if (hidden) {
@@ -265,6 +265,13 @@ absl::Status HoldingFileSystem::Move(const std::string& from, const std::string&
     base_.Remove(from).IgnoreError();
   }
   return absl::OkStatus();
+}
+
+absl::Status HoldingFileSystem::Link(const std::string& from, const std::string& to) {
+  const Change change(*this, to);
+  if (IsHidden(from)) return WasRemoved(from);
+  if (change.record != nullptr && !base_.Exists(to).value_or(true)) change.record->Exclude(to);
+  return base_.Link(from, to);
 }
 
 absl::Status HoldingFileSystem::Remove(const std::string& path) {

@@ -74,6 +74,8 @@ class DiskWatch::Looker {
     }
     seen.look.probed = probes;
     if (!suspended && seen.look.tried_unreadable == 0 && seen.look.unreadable.empty()) RetryOne();
+    while (!suspended && clock_.SteadyNow() - now < kAuditSlice && store_.VerifySuspect()) {
+    }
     for (const ChunkHandle handle : seen.look.unreadable) {
       if (to_retry_.size() < kRetriesMax) to_retry_.push_back(handle);
     }

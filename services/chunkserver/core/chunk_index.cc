@@ -120,6 +120,7 @@ void ChunkIndex::Count(const Chunk& chunk) {
   if (chunk.place.packed()) return;
   ++file_count_;
   bytes_on_disk_ += ChunkFileBytesOnDisk(chunk.facts.length_bytes);
+  if (!origins_.contains(chunk.handle)) shared_bytes_ += LinkedBytes(chunk.handle);
 }
 
 void ChunkIndex::Uncount(const Chunk& chunk) {
@@ -128,6 +129,54 @@ void ChunkIndex::Uncount(const Chunk& chunk) {
   if (chunk.place.packed()) return;
   --file_count_;
   bytes_on_disk_ -= ChunkFileBytesOnDisk(chunk.facts.length_bytes);
+  if (!origins_.contains(chunk.handle)) shared_bytes_ -= LinkedBytes(chunk.handle);
+}
+
+bool ChunkIndex::HasOwnFile(ChunkHandle handle) const {
+  return FindEntry(handle) != nullptr && !PlaceOf(handle).packed() && !origins_.contains(handle);
+}
+
+uint64_t ChunkIndex::LinkedBytes(ChunkHandle origin) const {
+  const auto first = links_.lower_bound({origin, ChunkHandle(0)});
+  return first == links_.end() || first->first != origin
+             ? 0
+             : ChunkFileBytesOnDisk(Find(first->second)->length_bytes);
+}
+
+void ChunkIndex::SetOrigin(ChunkHandle link, ChunkHandle origin) {
+  ClearOrigin(link);
+  if (!HasOwnFile(link)) return;
+  shared_bytes_ -= LinkedBytes(link);
+  origins_.emplace(link, origin);
+  const bool is_shared = HasOwnFile(origin) || LinkedBytes(origin) > 0;
+  links_.emplace(origin, link);
+  if (is_shared) shared_bytes_ += LinkedBytes(origin);
+}
+
+void ChunkIndex::ClearOrigin(ChunkHandle link) {
+  const std::optional<ChunkHandle> origin = OriginOf(link);
+  if (!origin.has_value()) return;
+  const uint64_t bytes = LinkedBytes(*origin);
+  links_.erase({*origin, link});
+  if (HasOwnFile(*origin) || LinkedBytes(*origin) > 0) shared_bytes_ -= bytes;
+  origins_.erase(link);
+  shared_bytes_ += LinkedBytes(link);
+}
+
+std::optional<ChunkHandle> ChunkIndex::OriginOf(ChunkHandle handle) const {
+  const auto found = origins_.find(handle);
+  return found == origins_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::vector<ChunkHandle> ChunkIndex::OtherNames(ChunkHandle handle) const {
+  const ChunkHandle origin = OriginOf(handle).value_or(handle);
+  std::vector<ChunkHandle> names;
+  if (origin != handle && HasOwnFile(origin)) names.push_back(origin);
+  for (auto link = links_.lower_bound({origin, ChunkHandle(0)});
+       link != links_.end() && link->first == origin; ++link) {
+    if (link->second != handle) names.push_back(link->second);
+  }
+  return names;
 }
 
 bool ChunkIndex::Insert(ChunkHandle handle, const ReplicaFacts& facts) {
@@ -162,6 +211,7 @@ bool ChunkIndex::Insert(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlac
 void ChunkIndex::Move(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlace place) {
   Entry* const entry = FindEntry(handle);
   CHECK(entry != nullptr) << handle;
+  if (place.packed() || facts.length_bytes != Find(handle)->length_bytes) ClearOrigin(handle);
   Uncount(Unpack(handle.value(), *entry));
   const Chunk chunk{handle, facts, place, entry->verified_s};
   *entry = Pack(chunk);
@@ -212,6 +262,7 @@ void ChunkIndex::MergeWithNext(Pages::iterator page) {
 }
 
 bool ChunkIndex::Erase(ChunkHandle handle) {
+  ClearOrigin(handle);
   const Entry* const entry = FindEntry(handle);
   if (entry == nullptr) {
     return false;

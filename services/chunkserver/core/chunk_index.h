@@ -6,8 +6,11 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -42,7 +45,9 @@ struct ChunkPlace {
   friend bool operator==(const ChunkPlace&, const ChunkPlace&) = default;
 };
 
-// The chunks on this server, by handle and thus by shard. About 21 bytes a chunk.
+// The chunks on this server, by handle and thus by shard. About 21 bytes a chunk, and 50 more for a link.
+//
+// A *link* is a further name of a chunk file. Its *origin* is the handle for which that file was written.
 //
 // Concurrency: none; its owner serialises. Pure.
 class ChunkIndex {
@@ -52,7 +57,7 @@ class ChunkIndex {
   bool Insert(ChunkHandle handle, const ReplicaFacts& facts);
   // The same with a place. A packed chunk is within the limits of core/container_format.h.
   bool Insert(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlace place);
-  // Replaces the facts and the place, and keeps the time. Requires that the chunk is there.
+  // Replaces the facts and the place, and keeps the time. A link that is packed ceases to be one. Requires that the chunk is there.
   void Move(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlace place);
   // Not packed() if there is no such chunk.
   ChunkPlace PlaceOf(ChunkHandle handle) const;
@@ -64,6 +69,16 @@ class ChunkIndex {
   bool SetTime(ChunkHandle handle, uint32_t at_s);
   bool Erase(ChunkHandle handle);
   std::optional<ReplicaFacts> Find(ChunkHandle handle) const;
+
+  // Makes a chunk file a link. Does nothing if it is unknown or packed. A link of unknown origin names itself.
+  void SetOrigin(ChunkHandle link, ChunkHandle origin);
+  // None unless it is a link.
+  std::optional<ChunkHandle> OriginOf(ChunkHandle handle) const;
+  // The other chunks whose file has the same origin. An origin that was stored again counts, though its file is new.
+  std::vector<ChunkHandle> OtherNames(ChunkHandle handle) const;
+  uint64_t link_count() const { return origins_.size(); }
+  // The part of bytes_on_disk() that those chunks do not take, because they share a file.
+  uint64_t shared_bytes() const { return shared_bytes_; }
 
   // Calls `visit` in ascending order for the chunks of the shard from sequence `from` on, until it
   // returns false.
@@ -116,12 +131,21 @@ class ChunkIndex {
   void MergeWithNext(Pages::iterator page);
   void Count(const Chunk& chunk);
   void Uncount(const Chunk& chunk);
+  void ClearOrigin(ChunkHandle link);
+  // It is in a file that is no link.
+  bool HasOwnFile(ChunkHandle handle) const;
+  // What the file of this origin's links takes; 0 if it has none.
+  uint64_t LinkedBytes(ChunkHandle origin) const;
 
   Pages pages_;
   uint64_t size_ = 0;
   uint64_t file_count_ = 0;
   std::set<uint64_t> corrupt_;
   uint64_t bytes_on_disk_ = 0;
+  absl::btree_map<ChunkHandle, ChunkHandle> origins_;           // by link
+  absl::btree_set<std::pair<ChunkHandle, ChunkHandle>> links_;  // the same, by origin
+  // The sum, over all origins, of LinkedBytes(origin) * (its links + HasOwnFile(origin) - 1).
+  uint64_t shared_bytes_ = 0;
 };
 
 // Bytes that the file of a chunk of this length takes: header, table and data in 4 KiB pages.

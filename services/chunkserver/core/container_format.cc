@@ -377,6 +377,7 @@ enum EntryKind : uint32_t {
   kRemovedChunkEntry = 3,
   kContainerEntry = 4,
   kRemovedContainerEntry = 5,
+  kLinkEntry = 6,
 };
 enum ContainerFlag : uint32_t { kActiveFlag = 1, kSealedFlag = 2, kLargeFlag = 4 };
 
@@ -413,6 +414,12 @@ struct FieldsOfEntry {
   EntryFields operator()(const RemovedContainer& container) const {
     return {.kind = kRemovedContainerEntry, .number = container.number};
   }
+  EntryFields operator()(const IndexedLink& link) const {
+    return {.kind = kLinkEntry,
+            .id = link.handle.value(),
+            .length = static_cast<uint32_t>(link.origin.value()),
+            .crc_or_flags = static_cast<uint32_t>(link.origin.value() >> 32)};
+  }
 };
 
 std::optional<IndexEntry> DecodeEntry(absl::string_view in) {
@@ -425,6 +432,7 @@ std::optional<IndexEntry> DecodeEntry(absl::string_view in) {
   const auto offset = Get<uint32_t>(in, 20);
   if (kind == kRemovedChunkEntry) return RemovedChunk{ChunkHandle(id)};
   if (kind == kRemovedContainerEntry) return RemovedContainer{number};
+  if (kind == kLinkEntry) return IndexedLink{ChunkHandle(id), ChunkHandle(Get<uint64_t>(in, 12))};
   if (kind == kContainerEntry && number != 0) {
     return IndexedContainer{number,
                             id,
@@ -449,9 +457,12 @@ std::optional<IndexEntry> DecodeEntry(absl::string_view in) {
 void IndexContents::Apply(const IndexEntry& entry) {
   last_number = std::max(last_number, std::visit(FieldsOfEntry(), entry).number);
   if (const auto* chunk = std::get_if<ChunkIndex::Chunk>(&entry)) {
+    if (chunks.OriginOf(chunk->handle).has_value()) chunks.Erase(chunk->handle);
     if (!chunks.Insert(chunk->handle, chunk->facts, chunk->place)) {
       chunks.Move(chunk->handle, chunk->facts, chunk->place);
     }
+  } else if (const auto* link = std::get_if<IndexedLink>(&entry)) {
+    chunks.SetOrigin(link->handle, link->origin);
   } else if (const auto* removed = std::get_if<RemovedChunk>(&entry)) {
     chunks.Erase(removed->handle);
   } else if (const auto* container = std::get_if<IndexedContainer>(&entry)) {

@@ -179,9 +179,14 @@ struct RemovedContainer {
 struct RemovedChunk {
   ChunkHandle handle;
 };
+// Follows each entry of a chunk that is a link.
+struct IndexedLink {
+  ChunkHandle handle;
+  ChunkHandle origin;
+};
 // Of a chunk's state, only whether it is corrupt is stored.
 using IndexEntry =
-    std::variant<ChunkIndex::Chunk, RemovedChunk, IndexedContainer, RemovedContainer>;
+    std::variant<ChunkIndex::Chunk, RemovedChunk, IndexedContainer, RemovedContainer, IndexedLink>;
 
 // What the entries so far amount to. A chunk may refer to a container that is not listed.
 struct IndexContents {

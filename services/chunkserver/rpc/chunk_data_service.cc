@@ -75,6 +75,23 @@ absl::Status StoreFromMemory(ChunkStore& store, const ChunkInMemory& chunk) {
   return writer->FinishNew(chunk.length_bytes, chunk.crc32c);
 }
 
+absl::Status StoreLinks(DataContext& context, const v1::LinkChunksRequest& request,
+                        v1::LinkChunksResponse& response) {
+  ASSIGN_OR_RETURN(const ServedStore* const served, context.directory.Find(request.server_id()));
+  if (request.links().empty() || request.links_size() > static_cast<int>(kSmallChunksPerCallMax)) {
+    return InvalidArgument(absl::StrCat("a call takes 1 to ", kSmallChunksPerCallMax, " links"));
+  }
+  std::vector<ChunkStore::NewLink> links;
+  for (const v1::LinkChunksRequest::Link& link : request.links()) {
+    links.push_back({ChunkHandle(link.handle()), ChunkHandle(link.source_handle()),
+                     link.facts().length_bytes(), Crc32c{link.facts().crc32c()}});
+  }
+  for (const absl::Status& status : served->store->Link(links)) {
+    SetOutcome(status, *response.add_outcomes());
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 uint64_t ResidentBytes() {
@@ -104,30 +121,50 @@ grpc::ServerReadReactor<grpc::ByteBuffer>* ChunkDataService::WriteChunk(
   return WriteStream::Start(context_, call, response);
 }
 
-grpc::ServerUnaryReactor* ChunkDataService::WriteSmallChunks(
-    grpc::CallbackServerContext* call, const v1::WriteSmallChunksRequest* request,
-    v1::WriteSmallChunksResponse* response) {
-  grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
-  if (const absl::Status entered = Enter(*call, /*is_stream=*/true, DataContext::Caller::kClient);
+grpc::ServerUnaryReactor* ChunkDataService::ServeOnDisk(grpc::CallbackServerContext& call,
+                                                        DiskWork work) {
+  grpc::ServerUnaryReactor* reactor = call.DefaultReactor();
+  if (const absl::Status entered = Enter(call, /*is_stream=*/true, DataContext::Caller::kClient);
       !entered.ok()) {
     reactor->Finish(ToGrpc(entered));
     return reactor;
   }
-  context_.disk.Post([this, reactor, request, response] {
-    reactor->Finish(ToGrpc(StoreSmallChunks(context_, *request, *response)));
+  context_.disk.Post([this, reactor, work = std::move(work)]() mutable {
+    reactor->Finish(ToGrpc(work()));
     context_.Leave(DataContext::Caller::kClient);
   });
   return reactor;
 }
 
-bool ChunkDataService::WriteOwn(const v1::WriteSmallChunksRequest& request,
-                                v1::WriteSmallChunksResponse& response, const WriteDone& done) {
+bool ChunkDataService::ServeOwnOnDisk(DiskWork work, const WriteDone& done) {
   if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
-  context_.disk.Post([this, &request, &response, done] {
-    done(StoreSmallChunks(context_, request, response));
+  context_.disk.Post([this, work = std::move(work), done]() mutable {
+    done(work());
     context_.Leave(DataContext::Caller::kClient);
   });
   return true;
+}
+
+grpc::ServerUnaryReactor* ChunkDataService::WriteSmallChunks(
+    grpc::CallbackServerContext* call, const v1::WriteSmallChunksRequest* request,
+    v1::WriteSmallChunksResponse* response) {
+  return ServeOnDisk(*call, [=, this] { return StoreSmallChunks(context_, *request, *response); });
+}
+
+bool ChunkDataService::WriteOwn(const v1::WriteSmallChunksRequest& request,
+                                v1::WriteSmallChunksResponse& response, const WriteDone& done) {
+  return ServeOwnOnDisk([&, this] { return StoreSmallChunks(context_, request, response); }, done);
+}
+
+grpc::ServerUnaryReactor* ChunkDataService::LinkChunks(grpc::CallbackServerContext* call,
+                                                       const v1::LinkChunksRequest* request,
+                                                       v1::LinkChunksResponse* response) {
+  return ServeOnDisk(*call, [=, this] { return StoreLinks(context_, *request, *response); });
+}
+
+bool ChunkDataService::LinkOwn(const v1::LinkChunksRequest& request,
+                               v1::LinkChunksResponse& response, const WriteDone& done) {
+  return ServeOwnOnDisk([&, this] { return StoreLinks(context_, request, response); }, done);
 }
 
 bool ChunkDataService::WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chunk,

@@ -5,6 +5,7 @@
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/server_callback.h>
 
+#include "absl/functional/any_invocable.h"
 #include "common/rpc/bulk/bulk_frame.h"
 #include "common/types/chunks/local_chunk.h"
 #include "protos/chunkserver_data_service.grpc.pb.h"
@@ -28,7 +29,8 @@ class ChunkDataService final
                   v1::ChunkData::WithCallbackMethod_GetServerStatus<
                       v1::ChunkData::WithCallbackMethod_CopyChunk<
                           v1::ChunkData::WithCallbackMethod_WriteSmallChunks<
-                              v1::ChunkData::Service>>>>>> {
+                              v1::ChunkData::WithCallbackMethod_LinkChunks<
+                                  v1::ChunkData::Service>>>>>>> {
  public:
   ChunkDataService(const StoreDirectory& directory, ThreadPool& disk, BulkChannelPool& channels,
                    DataServiceOptions options)
@@ -46,6 +48,9 @@ class ChunkDataService final
   // WriteSmallChunks for a client in this process. False: it is stopping or overloaded.
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
                 const WriteDone& done);
+  // Likewise for LinkChunks.
+  bool LinkOwn(const v1::LinkChunksRequest& request, v1::LinkChunksResponse& response,
+               const WriteDone& done);
   // Likewise for WriteChunk to one server.
   bool WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chunk, const WriteDone& done);
   // Likewise for ChunkStore::Load.
@@ -61,6 +66,9 @@ class ChunkDataService final
   grpc::ServerUnaryReactor* CopyChunk(grpc::CallbackServerContext* call,
                                       const v1::CopyChunkRequest* request,
                                       v1::CopyChunkResponse* response) override;
+  grpc::ServerUnaryReactor* LinkChunks(grpc::CallbackServerContext* call,
+                                       const v1::LinkChunksRequest* request,
+                                       v1::LinkChunksResponse* response) override;
   grpc::ServerUnaryReactor* StatChunk(grpc::CallbackServerContext* call,
                                       const v1::StatChunkRequest* request,
                                       v1::StatChunkResponse* response) override;
@@ -69,6 +77,10 @@ class ChunkDataService final
                                             v1::GetServerStatusResponse* response) override;
 
  private:
+  using DiskWork = absl::AnyInvocable<absl::Status()>;
+  // Both run a client's call on the disk's threads.
+  grpc::ServerUnaryReactor* ServeOnDisk(grpc::CallbackServerContext& call, DiskWork work);
+  bool ServeOwnOnDisk(DiskWork work, const WriteDone& done);
   bool ReadAhead(ChunkStore& store, const ChunkRange& range, const WriteDone& done);
   // What holds for every call: cluster and, for streams, deadline. OK: the call has entered.
   absl::Status Enter(const grpc::CallbackServerContext& call, bool is_stream,

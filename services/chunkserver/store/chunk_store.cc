@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/strip.h"
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -21,6 +23,8 @@ namespace {
 constexpr uint64_t kDelayedAllocationBytesMax = MiB(4) + kBlockBytes;
 // Until they are written, such chunks do not show in the file system's free space.
 constexpr uint64_t kFreeBytesForDelayedAllocationMin = GiB(8);
+
+constexpr absl::string_view kLinkSuffix = ".link";
 
 // Verification reads so much at once.
 constexpr uint64_t kVerifyBytes = MiB(1);
@@ -43,6 +47,19 @@ std::string StoreLayout::ChunkFolder(ChunkHandle handle) const {
 
 std::string StoreLayout::ChunkFile(ChunkHandle handle) const {
   return JoinPath(ChunkFolder(handle), handle.ToString());
+}
+
+std::string StoreLayout::LinkFile(ChunkHandle handle) const {
+  return absl::StrCat(ChunkFile(handle), kLinkSuffix);
+}
+
+std::optional<ChunkHandle> StoreLayout::HandleOfName(absl::string_view name) {
+  absl::ConsumeSuffix(&name, kLinkSuffix);
+  uint64_t value = 0;
+  if (!absl::SimpleHexAtoi(name, &value) || value == 0 || ChunkHandle(value).ToString() != name) {
+    return std::nullopt;
+  }
+  return ChunkHandle(value);
 }
 
 ChunkStore::ChunkStore(FileSystem& fs, ChunkStoreOptions options)
@@ -76,8 +93,15 @@ uint64_t ChunkStore::BytesLeftFree(const SpaceInfo& space) const {
              : std::max(options_.free_bytes_min, std::min(space.capacity_bytes / 64, GiB(1)));
 }
 
+absl::StatusOr<SpaceInfo> ChunkStore::UnsharedSpace() {
+  ASSIGN_OR_RETURN(SpaceInfo space, fs_.Space(options_.folder));
+  absl::MutexLock lock(&mu_);
+  space.free_bytes -= std::min(space.free_bytes, index_.shared_bytes());
+  return space;
+}
+
 absl::Status ChunkStore::Reserve(uint64_t more_bytes, Backing backing) {
-  const absl::StatusOr<SpaceInfo> found = fs_.Space(options_.folder);
+  const absl::StatusOr<SpaceInfo> found = UnsharedSpace();
   RETURN_IF_ERROR(DiskError(found.status()));
   const SpaceInfo& space = *found;
   if (IsOutOfInodes(space)) return MakeError(v1::REASON_NO_SPACE, kOutOfInodesText);
@@ -120,11 +144,16 @@ void ChunkStore::ReleaseWrite(ChunkHandle handle, uint64_t reserved_bytes) {
 void ChunkStore::Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t reserved_bytes,
                          ChunkPlace place) {
   absl::MutexLock lock(&mu_);
+  PublishLocked(handle, facts, reserved_bytes, place);
+  counters_.written_bytes += facts.length_bytes;
+}
+
+void ChunkStore::PublishLocked(ChunkHandle handle, const ReplicaFacts& facts,
+                               uint64_t reserved_bytes, ChunkPlace place) {
   reserved_bytes_ -= reserved_bytes;
   writing_.erase(handle);
   CHECK(index_.Insert(handle, facts, place)) << handle;
   ++counters_.writes;
-  counters_.written_bytes += facts.length_bytes;
   if (!place.packed()) {
     net_written_bytes_ += static_cast<int64_t>(ChunkFileBytesOnDisk(facts.length_bytes));
   }
@@ -132,24 +161,27 @@ void ChunkStore::Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t
   Notify(handle, std::nullopt);
 }
 
-absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle handle,
-                                                                    uint64_t length_hint_bytes,
-                                                                    bool uses_reserve) {
+absl::Status ChunkStore::ClaimHandle(ChunkHandle handle, uint64_t length_bytes) {
   if (!serving()) {
     return NotServing();
   }
-  if (handle.value() == 0 || length_hint_bytes > kChunkBytesMax) {
-    return InvalidArgument(absl::StrCat("handle ", handle.ToString(), " with length ",
-                                        length_hint_bytes, " is not a valid chunk"));
+  if (handle.value() == 0 || length_bytes > kChunkBytesMax) {
+    return InvalidArgument(absl::StrCat("handle ", handle.ToString(), " with length ", length_bytes,
+                                        " is not a valid chunk"));
   }
-  {
-    absl::MutexLock lock(&mu_);
-    if (index_.Find(handle).has_value() || !writing_.insert(handle).second) {
-      return MakeError(v1::REASON_CHUNK_EXISTS,
-                       absl::StrCat("chunk ", handle.ToString(),
-                                    " already exists or is being written on this server"));
-    }
+  absl::MutexLock lock(&mu_);
+  if (index_.Find(handle).has_value() || !writing_.insert(handle).second) {
+    return MakeError(v1::REASON_CHUNK_EXISTS,
+                     absl::StrCat("chunk ", handle.ToString(),
+                                  " already exists or is being written on this server"));
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle handle,
+                                                                    uint64_t length_hint_bytes,
+                                                                    bool uses_reserve) {
+  RETURN_IF_ERROR(ClaimHandle(handle, length_hint_bytes));
   // From here on the writer's destructor cleans up.
   std::unique_ptr<ChunkWriter> writer(new ChunkWriter(*this, handle));
   const bool small = writer->packing_ && length_hint_bytes <= packed_bytes_max();
@@ -205,8 +237,13 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenOwnFile(ChunkHa
                                                                          const ReplicaFacts& facts,
                                                                          bool from_disk) {
   const uint64_t deletes = deletes_.load();
-  ASSIGN_OR_RETURN(std::unique_ptr<File> file,
-                   fs_.Open(layout_.ChunkFile(handle), OpenMode::kRead));
+  absl::ReleasableMutexLock lock(&mu_);
+  const std::optional<ChunkHandle> origin = index_.OriginOf(handle);
+  lock.Release();
+  ASSIGN_OR_RETURN(
+      std::unique_ptr<File> file,
+      fs_.Open(origin.has_value() ? layout_.LinkFile(handle) : layout_.ChunkFile(handle),
+               OpenMode::kRead));
   if (from_disk) {
     file->DropCached();
   }
@@ -215,7 +252,7 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenOwnFile(ChunkHa
   ASSIGN_OR_RETURN(const size_t got, file->ReadAt(0, prefix.size(), prefix.data()));
   prefix.resize(got);
   ASSIGN_OR_RETURN(ChunkHeader header, DecodeChunkPrefix(prefix, file_bytes));
-  if (header.handle != handle || header.cluster_id != options_.cluster_id ||
+  if (header.handle != origin.value_or(handle) || header.cluster_id != options_.cluster_id ||
       header.length_bytes != facts.length_bytes || header.crc32c != facts.crc32c) {
     return MakeError(
         v1::REASON_CHECKSUM_MISMATCH,
@@ -223,6 +260,7 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenOwnFile(ChunkHa
   }
   auto open = std::make_shared<OpenChunk>();
   open->header = std::move(header);
+  open->header.handle = handle;
   open->file = std::move(file);
   open->deletes = deletes;
   return open;
@@ -400,7 +438,7 @@ StoreUsage ChunkStore::UsageLocked(const std::optional<SpaceInfo>& space) const 
 }
 
 StoreUsage ChunkStore::Usage() {
-  const absl::StatusOr<SpaceInfo> space = fs_.Space(options_.folder);
+  const absl::StatusOr<SpaceInfo> space = UnsharedSpace();
   absl::MutexLock lock(&mu_);
   return UsageLocked(space.ok() ? std::optional(*space) : std::nullopt);
 }

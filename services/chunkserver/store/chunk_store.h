@@ -47,6 +47,10 @@ class StoreLayout {
   // One of 256, by the handle's last two digits; made when first needed.
   std::string ChunkFolder(ChunkHandle handle) const;
   std::string ChunkFile(ChunkHandle handle) const;
+  // The chunk's name if it is a link, whose header names another chunk.
+  std::string LinkFile(ChunkHandle handle) const;
+  // The chunk whose ChunkFile or LinkFile has this name in its folder.
+  static std::optional<ChunkHandle> HandleOfName(absl::string_view name);
   std::string StagingFolder() const { return JoinPath(folder_, "staging"); }
   std::string QuarantineFolder() const { return JoinPath(folder_, "quarantine"); }
   // The chunks that were found damaged (store/damaged_list.h).
@@ -100,7 +104,8 @@ struct StoreUsage {
   uint64_t corrupt_count = 0;
   uint64_t chunk_bytes_max = 0;  // chunk_bytes at which writes are refused
   // What UsageSince continues from.
-  std::optional<SpaceInfo> space;  // absent: the file system gave no answer
+  std::optional<SpaceInfo>
+      space;  // as if no file were shared; absent: the file system gave no answer
   int64_t net_written_bytes = 0;
 };
 
@@ -138,8 +143,9 @@ class ChunkStore {
     return writing_.contains(handle);
   }
   // Makes a chunk found on disk known. `deletes`: what deletes() was before its file was opened.
-  // False if it is known already, or being written or deleted.
-  bool Adopt(ChunkHandle handle, const ReplicaFacts& facts, uint64_t deletes);
+  // `origin`: of a link. False if it is known already, or being written or deleted.
+  bool Adopt(ChunkHandle handle, const ReplicaFacts& facts, uint64_t deletes,
+             std::optional<ChunkHandle> origin = std::nullopt);
   struct ContainerReport {
     uint64_t chunks = 0;
     uint64_t corrupt = 0;
@@ -195,6 +201,22 @@ class ChunkStore {
   // To be called once a second, on all disks at the same moment. Preallocates for single writes to a slow
   // disk, and returns whether there are such writes. Frees what was preallocated once writes have ended.
   bool AdjustPreallocation();
+
+  // Stores chunks with the bytes of others of this store, and returns the outcome of each. A chunk file gets a
+  // further name, and a packed chunk is copied. They share their syncs. A link is as long unverified as its source.
+  // It takes its whole length of the capacity, because a repair or move makes a real copy of it.
+  // Codes as StartWrite, and
+  //   NOT_FOUND / CHUNK_NOT_FOUND; DATA_LOSS / CHECKSUM_MISMATCH    of the source
+  //   UNAVAILABLE / COPY_FAILED          the source is suspected or has other facts, or the file system refuses
+  struct NewLink {
+    ChunkHandle handle;
+    ChunkHandle source;
+    uint32_t length_bytes = 0;
+    Crc32c crc32c;
+  };
+  std::vector<absl::Status> Link(absl::Span<const NewLink> links);
+  // Verifies one of the other names of a file that was found damaged. False if none is left.
+  bool VerifySuspect();
 
   // Makes a whole chunk of zeros that takes next to no space on the disk, though it is counted by
   // its length. Durable on return. Codes as StartWrite, and
@@ -345,6 +367,10 @@ class ChunkStore {
   }
   enum class Backing { kDisk, kReserve, kNone };  // whether the disk must have the bytes free, too
   absl::Status Reserve(uint64_t more_bytes, Backing backing);
+  // Puts a new chunk into writing_. Codes as StartWrite.
+  absl::Status ClaimHandle(ChunkHandle handle, uint64_t length_bytes) ABSL_LOCKS_EXCLUDED(mu_);
+  // The file system's space, without what links save.
+  absl::StatusOr<SpaceInfo> UnsharedSpace() ABSL_LOCKS_EXCLUDED(mu_);
   StoreUsage UsageLocked(const std::optional<SpaceInfo>& space) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasDurableFolder(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
@@ -352,6 +378,8 @@ class ChunkStore {
   void ReleaseWrite(ChunkHandle handle, uint64_t reserved_bytes);
   void Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t reserved_bytes,
                ChunkPlace place = {});
+  void PublishLocked(ChunkHandle handle, const ReplicaFacts& facts, uint64_t reserved_bytes,
+                     ChunkPlace place) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // What a failed write, sync or change of names is answered with.
   absl::Status DiskError(const absl::Status& status);
   // What is to be said of a chunk whose file could not be opened or read for this reason; its state
@@ -405,6 +433,15 @@ class ChunkStore {
   void RemoveRecords(absl::Span<Removal> removals);
   void EndRemovals(absl::Span<const Removal> removals);
 
+  // --- links ---
+  struct PendingLink;
+  // The name of a chunk that is not packed.
+  std::string FileOf(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
+  absl::StatusOr<PendingLink> FindLinkSource(const NewLink& link, absl::Status& outcome);
+  absl::Status AddName(PendingLink& link);
+  void LinkFiles(absl::Span<PendingLink> links);
+  void CopyRecords(absl::Span<PendingLink> links);
+
   // --- packed chunks ---
   absl::StatusOr<std::string> PathOf(ChunkHandle handle, ChunkPlace place);
   // Whether the chunk's own file or its container exists.
@@ -446,6 +483,7 @@ class ChunkStore {
   std::atomic<bool> serving_{false};
   std::atomic<bool> stopped_{false};  // by StopServing, and not scanned since
   std::atomic<bool> healthy_{true};
+  std::atomic<bool> has_link_format_{false};  // known since the last scan
   std::atomic<uint32_t> failed_probes_{0};
   std::atomic<uint64_t> next_staging_{1};
   std::atomic<uint64_t> deletes_{0};  // how many files of chunks were removed
@@ -481,6 +519,7 @@ class ChunkStore {
   absl::flat_hash_set<ChunkHandle> writing_ ABSL_GUARDED_BY(mu_);   // not in index_
   absl::flat_hash_set<ChunkHandle> deleting_ ABSL_GUARDED_BY(mu_);  // still in index_
   absl::flat_hash_set<ChunkHandle> moving_ ABSL_GUARDED_BY(mu_);    // in index_, not in deleting_
+  std::set<ChunkHandle> suspects_ ABSL_GUARDED_BY(mu_);             // for VerifySuspect
   uint64_t scans_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t reserved_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   int64_t net_written_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // of chunks committed, less those deleted

@@ -43,9 +43,9 @@ void ChunkStore::ResolveDuplicates(absl::Span<const ChunkIndex::Chunk> found, bo
   const auto verify_known = [this](const ChunkIndex::Chunk& chunk) -> absl::Status {
     const auto open = OpenFile(chunk.handle, chunk.facts, /*from_disk=*/true);
     if (!open.ok() || (*open)->packed) return open.status();
-    ASSIGN_OR_RETURN(const std::string data,
-                     ReadFromDevice(fs_, layout_.ChunkFile(chunk.handle), kChunkPrefixBytes,
-                                    chunk.facts.length_bytes));
+    ASSIGN_OR_RETURN(
+        const std::string data,
+        ReadFromDevice(fs_, FileOf(chunk.handle), kChunkPrefixBytes, chunk.facts.length_bytes));
     if (data.size() == chunk.facts.length_bytes) return VerifyBlocks((*open)->header, 0, data);
     return MakeError(v1::REASON_CHECKSUM_MISMATCH, "the chunk's file is truncated");
   };
@@ -426,7 +426,7 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenFile(ChunkHandl
 }
 
 absl::StatusOr<std::string> ChunkStore::PathOf(ChunkHandle handle, ChunkPlace place) {
-  if (!place.packed()) return layout_.ChunkFile(handle);
+  if (!place.packed()) return FileOf(handle);
   ASSIGN_OR_RETURN(const uint64_t id, containers_->IdOf(place.container));
   return ContainerPath(options_.folder, id);
 }
@@ -488,7 +488,9 @@ absl::Status ChunkStore::Discard(absl::Span<const ChunkIndex::Chunk> copies) {
       records[copy.place.container].push_back(RecordOf(copy));
     } else {
       status.Update(markers_->Mark({.id = copy.handle.value()}));
-      status.Update(fs_.Remove(layout_.ChunkFile(copy.handle)));
+      const absl::Status removed = fs_.Remove(layout_.ChunkFile(copy.handle));
+      status.Update(absl::IsNotFound(removed) ? fs_.Remove(layout_.LinkFile(copy.handle))
+                                              : removed);
       folders.insert(layout_.ChunkFolder(copy.handle));
     }
   }

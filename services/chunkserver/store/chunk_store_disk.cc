@@ -53,6 +53,7 @@ absl::StatusOr<std::vector<ChunkHandle>> ChunkStore::BeginScan() {
     chunks_device_ = space.device;
     index_ = ChunkIndex();
     changed_.reset();
+    has_link_format_ = false;
     durable_folders_.reset();
     for (auto& [id, builder] : reporters_) {
       builder.StartAnew();
@@ -73,12 +74,14 @@ absl::StatusOr<std::vector<ChunkHandle>> ChunkStore::BeginScan() {
   return *damaged;
 }
 
-bool ChunkStore::Adopt(ChunkHandle handle, const ReplicaFacts& facts, uint64_t deletes) {
+bool ChunkStore::Adopt(ChunkHandle handle, const ReplicaFacts& facts, uint64_t deletes,
+                       std::optional<ChunkHandle> origin) {
   absl::MutexLock lock(&mu_);
   if (deletes_.load() != deletes || writing_.contains(handle) || deleting_.contains(handle) ||
       !index_.Insert(handle, facts)) {
     return false;
   }
+  if (origin.has_value()) index_.SetOrigin(handle, *origin);
   if (serving()) {
     Notify(handle, std::nullopt);
   } else {
@@ -197,6 +200,8 @@ void ChunkStore::MarkCorrupt(ChunkHandle handle, const absl::Status& why) {
     ++(ReasonOf(why) == v1::REASON_CHECKSUM_MISMATCH ? counters_.checksum_errors
                                                      : counters_.read_errors);
     index_.SetState(handle, ReplicaState::kCorrupt);
+    // They are verified and not marked, because a copy of the disk may have given each its own file.
+    if (!suspects_.contains(handle)) suspects_.insert_range(index_.OtherNames(handle));
     Notify(handle, before);
   }
   StoreDamaged();
@@ -285,8 +290,7 @@ absl::Status ChunkStore::TryReading(ChunkHandle handle) {
     ASSIGN_OR_RETURN(const std::string path, PathOf(handle, place));
     return ReadFromDevice(fs_, path, place.offset_bytes, kRecordHeaderBytes).status();
   }
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
-                   fs_.Open(layout_.ChunkFile(handle), OpenMode::kRead));
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs_.Open(FileOf(handle), OpenMode::kRead));
   file->DropCached();
   std::string beginning(kChunkHeaderBytes, '\0');
   return file->ReadAt(0, beginning.size(), beginning.data()).status();

@@ -59,7 +59,7 @@ void ChunkStore::RemoveFiles(absl::Span<Removal> removals) {
   for (Removal& removal : removals) {
     removal.outcome = announced;
     if (!announced.ok()) continue;
-    const absl::Status removed = fs_.Remove(layout_.ChunkFile(removal.chunk.handle));
+    const absl::Status removed = fs_.Remove(FileOf(removal.chunk.handle));
     removal.gone = removed.ok() || absl::IsNotFound(removed);
     if (removal.gone) {
       ++deletes_;

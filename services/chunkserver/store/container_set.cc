@@ -607,13 +607,15 @@ absl::Status ContainerSet::Extend(Lane& lane, absl::Span<const absl::string_view
   return absl::OkStatus();
 }
 
+absl::Status ContainerSet::RaiseFormat(DirectoryFormat format) {
+  absl::MutexLock raising(&format_mu_);
+  return RaiseDirectoryFormat(fs_, options_.folder, format);
+}
+
 absl::Status ContainerSet::CreateActive(Lane& lane) {
   const std::string folder = ContainersFolder(options_.folder);
-  {
-    absl::MutexLock raising(&format_mu_);
-    RETURN_IF_ERROR(lane.large ? RaiseFormatForLargeRecords(fs_, options_.folder)
-                               : RaiseFormatForContainers(fs_, options_.folder));
-  }
+  RETURN_IF_ERROR(
+      RaiseFormat(lane.large ? DirectoryFormat::kLargeRecords : DirectoryFormat::kContainers));
   RETURN_IF_ERROR(fs_.CreateDir(folder));
   RETURN_IF_ERROR(fs_.SyncDir(options_.folder));
   ASSIGN_OR_RETURN(const SpaceInfo space, fs_.Space(options_.folder));

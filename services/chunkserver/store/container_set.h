@@ -24,6 +24,7 @@
 #include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_file.h"
+#include "services/chunkserver/store/server_identity.h"
 #include "services/chunkserver/store/stored_index.h"
 
 namespace ballast::chunkserver {
@@ -131,6 +132,9 @@ class ContainerSet {
   uint64_t bytes() const { return bytes_.load(); }
   // Bytes written, less bytes removed.
   int64_t net_written_bytes() const { return net_written_bytes_.load(); }
+
+  // As RaiseDirectoryFormat, one call at a time.
+  absl::Status RaiseFormat(DirectoryFormat format);
 
  private:
   using OpenFiles = std::list<std::pair<uint32_t, std::shared_ptr<File>>>;

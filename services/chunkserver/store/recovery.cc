@@ -163,14 +163,14 @@ class Scan {
 
   void ScanFile(const std::string& folder, const std::string& name) {
     const std::string path = JoinPath(folder, name);
-    uint64_t value = 0;
-    if (name.size() != 16 || !absl::SimpleHexAtoi(name, &value) ||
-        ChunkHandle(value).ToString() != name || value == 0) {
+    const std::optional<ChunkHandle> named = StoreLayout::HandleOfName(name);
+    if (!named.has_value()) {
       ++report_.strays;
       Problem(path, "invalid chunk file name");
       return;
     }
-    const ChunkHandle handle(value);
+    const ChunkHandle handle = *named;
+    is_link_ = path == layout_.LinkFile(handle);
     deletes_ = store_.deletes();
     const absl::StatusOr<std::string> prefix = ReadPrefix(path);
     if (absl::IsNotFound(prefix.status())) {
@@ -190,18 +190,27 @@ class Scan {
       AdoptCorrupt(handle, path, header.status().message());
     } else if (header->cluster_id != store_.cluster_id()) {
       Quarantine(path, name, absl::StrCat("it belongs to cluster ", header->cluster_id));
-    } else if (header->handle != handle || layout_.ChunkFile(handle) != path) {
+    } else if (!is_link_ && (header->handle != handle || layout_.ChunkFile(handle) != path)) {
       Quarantine(path, name,
                  absl::StrCat("it is chunk ", header->handle.ToString(), " under a wrong name"));
     } else {
       const bool damaged =
           std::binary_search(shared_.damaged.begin(), shared_.damaged.end(), handle);
       report_.corrupt += damaged ? 1 : 0;
-      Adopt(handle,
+      Adopt(handle, header->handle,
             ReplicaFacts{.length_bytes = header->length_bytes,
                          .crc32c = header->crc32c,
                          .state = damaged ? ReplicaState::kCorrupt : ReplicaState::kUnverified});
     }
+  }
+
+  // Whichever name the chunk has.
+  void ScanChunk(ChunkHandle handle) {
+    const std::string folder = layout_.ChunkFolder(handle);
+    SyncNames(folder);
+    ScanFile(folder, handle.ToString());
+    const std::string link = layout_.LinkFile(handle);
+    if (fs_.Exists(link).value_or(true)) ScanFile(folder, link.substr(folder.size() + 1));
   }
 
  private:
@@ -217,22 +226,22 @@ class Scan {
 
   // Reported, so that the masters repair it from elsewhere. Its true length and checksum are lost.
   void AdoptCorrupt(ChunkHandle handle, const std::string& path, absl::string_view why) {
-    if (layout_.ChunkFile(handle) != path) {
+    if (!is_link_ && layout_.ChunkFile(handle) != path) {
       ++report_.strays;
       Problem(path, why);
       return;
     }
     const uint64_t data = file_bytes_ > kChunkPrefixBytes ? file_bytes_ - kChunkPrefixBytes : 0;
     ++report_.corrupt;
-    Adopt(handle,
+    Adopt(handle, handle,
           ReplicaFacts{.length_bytes = static_cast<uint32_t>(std::min(data, kChunkBytesMax)),
                        .crc32c = Crc32c{},
                        .state = ReplicaState::kCorrupt});
     Problem(path, why);
   }
 
-  void Adopt(ChunkHandle handle, const ReplicaFacts& facts) {
-    if (store_.Adopt(handle, facts, deletes_)) {
+  void Adopt(ChunkHandle handle, ChunkHandle origin, const ReplicaFacts& facts) {
+    if (store_.Adopt(handle, facts, deletes_, is_link_ ? std::optional(origin) : std::nullopt)) {
       ++report_.chunks;
     }
   }
@@ -254,6 +263,7 @@ class Scan {
   const StoreLayout& layout_;
   RecoveryReport report_;
   uint64_t file_bytes_ = 0;  // of the file whose prefix was read last; 0: not known
+  bool is_link_ = false;     // of that file
   uint64_t deletes_ = 0;     // of the store, before that
 };
 
@@ -339,10 +349,7 @@ absl::StatusOr<RecoveryReport> Resume(ChunkStore& store, const std::atomic<bool>
   RETURN_IF_ERROR(scan.RemoveStaging());
   ASSIGN_OR_RETURN(shared.damaged, store.BeginScan());
   const auto examine = [&](ChunkHandle handle) {
-    if (shared.stopped()) return;
-    const std::string folder = store.layout().ChunkFolder(handle);
-    scan.SyncNames(folder);
-    scan.ScanFile(folder, handle.ToString());
+    if (!shared.stopped()) scan.ScanChunk(handle);
   };
   RETURN_IF_ERROR(store.stored_index().Install(std::move(index), shared.damaged, examine));
   if (shared.stopped()) return absl::CancelledError("the start-up scan was stopped");
@@ -393,9 +400,7 @@ absl::StatusOr<RecoveryReport> RecoverFromIndex(ChunkStore& store, const std::at
 RecoveryReport RecoverChunk(ChunkStore& store, ChunkHandle handle) {
   SharedScan shared(store, nullptr);
   Scan scan(shared);
-  const std::string folder = store.layout().ChunkFolder(handle);
-  scan.SyncNames(folder);
-  scan.ScanFile(folder, handle.ToString());
+  scan.ScanChunk(handle);
   return scan.report();
 }
 
@@ -479,11 +484,8 @@ absl::Status FolderAudit::ListFiles(const std::string& digits) {
     return absl::OkStatus();  // gone, or not to be read: its chunks are looked for one by one
   }
   for (const std::string& name : *names) {
-    uint64_t value = 0;
-    if (absl::SimpleHexAtoi(name, &value) && value != 0 && (value & 0xff) == number &&
-        ChunkHandle(value).ToString() == name) {
-      pass_.files.emplace_back(value);
-    }
+    const std::optional<ChunkHandle> handle = StoreLayout::HandleOfName(name);
+    if (handle.has_value() && (handle->value() & 0xff) == number) pass_.files.push_back(*handle);
   }
   return absl::OkStatus();
 }

@@ -23,8 +23,6 @@
 namespace ballast::chunkserver {
 namespace {
 
-constexpr int kContainersFormat = 2;
-constexpr int kLargeRecordsFormat = 3;
 // Releases without an index drop this line when they start.
 constexpr absl::string_view kKeepsIndexLine = "keeps_index 1";
 constexpr absl::string_view kEpochTitle = "ballast boot epoch, format 1\n";
@@ -47,7 +45,7 @@ std::string IdentityTitle(int format) {
 
 // 1 if it has no known title.
 int IdentityFormatOf(absl::string_view content) {
-  int format = kLargeRecordsFormat;
+  int format = std::to_underlying(DirectoryFormat::kLinks);
   while (format > 1 && !absl::StartsWith(content, IdentityTitle(format))) --format;
   return format;
 }
@@ -123,12 +121,9 @@ absl::Status FormatFolder(FileSystem& fs, const std::string& folder, absl::strin
                                                    "\ncluster_id ", cluster_id, "\n")));
 }
 
-absl::Status RaiseFormatForContainers(FileSystem& fs, const std::string& folder) {
-  return RaiseIdentityFormat(fs, folder, kContainersFormat);
-}
-
-absl::Status RaiseFormatForLargeRecords(FileSystem& fs, const std::string& folder) {
-  return RaiseIdentityFormat(fs, folder, kLargeRecordsFormat);
+absl::Status RaiseDirectoryFormat(FileSystem& fs, const std::string& folder,
+                                  DirectoryFormat format) {
+  return RaiseIdentityFormat(fs, folder, std::to_underlying(format));
 }
 
 absl::StatusOr<std::unique_ptr<ServerIdentity>> ServerIdentity::Open(FileSystem& fs,

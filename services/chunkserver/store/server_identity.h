@@ -27,12 +27,12 @@ namespace ballast::chunkserver {
 absl::Status FormatFolder(FileSystem& fs, const std::string& folder, absl::string_view cluster_id,
                           absl::string_view server_id);
 
-// Changes the identity file to format 2, which releases without containers refuse. Durable on
-// return. The caller holds the folder's lock.
-absl::Status RaiseFormatForContainers(FileSystem& fs, const std::string& folder);
+// What a folder may hold. Releases without that feature refuse its format.
+enum class DirectoryFormat { kContainers = 2, kLargeRecords = 3, kLinks = 4 };
 
-// Likewise to format 3, which releases without large records refuse.
-absl::Status RaiseFormatForLargeRecords(FileSystem& fs, const std::string& folder);
+// Changes the identity file to at least this format. Durable on return. The caller holds the folder's lock.
+absl::Status RaiseDirectoryFormat(FileSystem& fs, const std::string& folder,
+                                  DirectoryFormat format);
 
 // Who this process is: holds the folder's lock until destroyed.
 //

@@ -68,6 +68,9 @@ class WatchedFileSystem final : public FileSystem {
   absl::Status RenameExclusive(const std::string& from, const std::string& to) override {
     return Counted(*monitor_, fs_, &FileSystem::RenameExclusive, from, to);
   }
+  absl::Status Link(const std::string& from, const std::string& to) override {
+    return Counted(*monitor_, fs_, &FileSystem::Link, from, to);
+  }
   absl::Status Remove(const std::string& path) override {
     return Counted(*monitor_, fs_, &FileSystem::Remove, path);
   }

@@ -24,6 +24,14 @@ constexpr uint64_t kIndexSlackBytes = KiB(256);
 // A store with more containers starts from its index, and the audit then finds what is missing.
 constexpr size_t kContainersCheckedMax = 64;
 
+void AddEntries(const ChunkIndex& index, const ChunkIndex::Chunk& chunk,
+                std::vector<IndexEntry>& entries) {
+  entries.emplace_back(chunk);
+  if (const std::optional<ChunkHandle> origin = index.OriginOf(chunk.handle)) {
+    entries.emplace_back(IndexedLink{chunk.handle, *origin});
+  }
+}
+
 // Each append is synced by itself, so that only the last frame can be torn.
 absl::Status WriteFrames(File& file, absl::Span<const IndexEntry> entries, bool sync,
                          uint64_t& end_bytes) {
@@ -222,8 +230,10 @@ absl::Status StoredIndex::Save() {
     absl::MutexLock store_lock(&store_.mu_);
     if (!store_.serving()) return absl::OkStatus();
     scan_ = store_.scans_;
-    anew = !store_.changed_.has_value() || losses_ != markers.losses() ||
-           file_bytes_ > 2 * kFrameEntryBytes * store_.index_.size() + kIndexSlackBytes;
+    anew =
+        !store_.changed_.has_value() || losses_ != markers.losses() ||
+        file_bytes_ > 2 * kFrameEntryBytes * (store_.index_.size() + store_.index_.link_count()) +
+                          kIndexSlackBytes;
   }
   if (anew) {
     RETURN_IF_ERROR(store_.CheckChunksFolder());  // else it would go to an empty mount point
@@ -267,8 +277,11 @@ absl::Status StoredIndex::Rewrite(std::vector<IndexEntry> containers) {
     RETURN_IF_ERROR(file->Truncate(0));
     for (auto page = store_.ListChunks(ChunkHandle(0), kIndexPageChunks); !page.empty();
          page = store_.ListChunks(page.back().handle, kIndexPageChunks)) {
-      RETURN_IF_ERROR(WriteFrames(*file, std::vector<IndexEntry>(page.begin(), page.end()),
-                                  /*sync=*/false, end));
+      std::vector<IndexEntry> entries;
+      absl::ReleasableMutexLock lock(&store_.mu_);
+      for (const ChunkIndex::Chunk& chunk : page) AddEntries(store_.index_, chunk, entries);
+      lock.Release();
+      RETURN_IF_ERROR(WriteFrames(*file, entries, /*sync=*/false, end));
     }
     RETURN_IF_ERROR(WriteFrames(*file, containers, /*sync=*/false, end));
     RETURN_IF_ERROR(file->WriteAt(0, EncodeIndexFileHeader(store_.cluster_id(), end)));
@@ -289,7 +302,7 @@ absl::Status StoredIndex::AppendChanges(std::vector<IndexEntry> containers) {
     if (store_.changed_.has_value()) {
       for (const ChunkHandle handle : std::exchange(*store_.changed_, {})) {
         if (const std::optional<ReplicaFacts> facts = store_.index_.Find(handle)) {
-          entries.emplace_back(ChunkIndex::Chunk{handle, *facts, store_.index_.PlaceOf(handle)});
+          AddEntries(store_.index_, {handle, *facts, store_.index_.PlaceOf(handle)}, entries);
         } else {
           entries.emplace_back(RemovedChunk{handle});
         }

@@ -35,7 +35,7 @@ Names Parse(absl::string_view text) {
 
 const std::string kWithoutCertificate = "Cluster: GetAuthority Enroll ";
 const std::string kClient = kWithoutCertificate + R"(
-  ChunkData: CopyChunk GetServerStatus ReadChunk StatChunk WriteChunk WriteSmallChunks
+  ChunkData: CopyChunk GetServerStatus LinkChunks ReadChunk StatChunk WriteChunk WriteSmallChunks
   Master: AbortWrite AllocateChunks Batch BeginUpload BeginWrite CheckBalance CloseSessions
     CommitObject CountCopies DeleteObject FinishPart GetChunks GetGroupClock GetGroupStatus GetMaintenance
     GetObject ListMigrations ListObjects ListParts ListServers ListUploads OpenSessions PutInline

@@ -13,6 +13,6 @@ ballast_test(chunkserver_unit_test LABEL unit FAST_HEAP
 ballast_test(chunk_packing_test LABEL unit FAST_HEAP
   SOURCES core/chunk_index_test.cc core/container_format_test.cc store/compaction_test.cc store/delete_batch_test.cc
           store/file_commits_test.cc store/label_store_test.cc store/packed_store_test.cc store/stored_index_test.cc
-          store/container_lanes_test.cc store/unread_writes_test.cc
+          store/container_lanes_test.cc store/links_test.cc store/unread_writes_test.cc
   ALONE store/holes_test.cc
   DEPS chunkserver_control test_support)
