@@ -219,6 +219,20 @@ absl::StatusOr<Chains> PlaceChunks(absl::Span<const PlacementCandidate> candidat
   return absl::InternalError("unreachable");
 }
 
+bool TakeServers(absl::Span<PlacementCandidate> candidates, absl::Span<const ServerIndex> servers,
+                 uint64_t bytes) {
+  std::vector<PlacementCandidate*> taken;
+  for (PlacementCandidate& candidate : candidates) {
+    if (std::ranges::contains(servers, candidate.server) && candidate.free_bytes >= bytes &&
+        !IsLeftOut(candidate, Avoidance::kMachines)) {
+      taken.push_back(&candidate);
+    }
+  }
+  if (taken.size() != servers.size()) return false;
+  for (PlacementCandidate* const candidate : taken) candidate->free_bytes -= bytes;
+  return true;
+}
+
 ReadRank RankReplica(LivenessState server, bool list_known, uint8_t flags) {
   const bool logged = (flags & ChunkRecord::kLogged) != 0;
   const bool reported = list_known && (flags & ChunkRecord::kLive) != 0;

@@ -75,6 +75,11 @@ absl::StatusOr<Chains> PlaceChunks(absl::Span<const PlacementCandidate> candidat
                                    const ServerCensus& census, const ChunksToPlace& request,
                                    Rng& rng);
 
+// Whether a chunk that is otherwise placed well can go to exactly these servers: they are different candidates that
+// are not avoided, and each has room for `bytes`. If so, it takes that room.
+bool TakeServers(absl::Span<PlacementCandidate> candidates, absl::Span<const ServerIndex> servers,
+                 uint64_t bytes);
+
 // How good one replica is for a reader, best first. Whether bytes are right is never a matter of
 // this: readers verify checksums and go on to the next replica.
 enum class ReadRank : uint8_t {

@@ -160,6 +160,11 @@ v1::Compression Member::compression() const {
                             : leader_->fleet.directory().settings().compression();
 }
 
+bool Member::MayLink() const {
+  const ReplicatedLog* const log = leader_ == nullptr ? nullptr : leader_->proposer().log();
+  return log != nullptr && log->state().feature_level >= kLinksLevel;
+}
+
 const ProtectionPolicy& Member::policy() const {
   return leader_ == nullptr ? PlacementView::policy() : leader_->conversions.policy();
 }

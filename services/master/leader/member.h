@@ -91,6 +91,7 @@ class Member final : public PlacementView {
                                       ErasureProfile profile) override;
   const ProtectionPolicy& policy() const override;
   v1::Compression compression() const override;
+  bool MayLink() const override;
   bool IsDoubted(ServerIndex server) const override;
   Standing StandingOf(ServerIndex server) const override;
   bool AwaitsFirstHeartbeats() const override;

@@ -45,8 +45,10 @@ void CompleteReplicaSource(mlog::Command& command) {
   if (command.has_set_replication()) complete(*command.mutable_set_replication());
 }
 
-// The endpoints send the rule again once the group has its level.
-void FitEncryptedRule(FeatureLevel level, mlog::Command& command) {
+// Drops the fields that a command can do without.
+void FitToLevel(FeatureLevel level, mlog::Command& command) {
+  if (level < kLinksLevel && command.has_commit()) command.mutable_commit()->clear_part_digests();
+  // The endpoints send the rule again once the group has its level.
   if (level < kEncryptedRuleLevel && command.has_set_group_rules()) {
     command.mutable_set_group_rules()->clear_encrypted();
   }
@@ -143,7 +145,7 @@ void Proposer::Propose(mlog::Command command, Done done) {
   CompleteReplicaSource(command);
   CompleteVersionOptions(command);
   // While a raise is pending the log has the client retry, so that the rule is recorded.
-  FitEncryptedRule(log_->state().feature_level_proposed, command);
+  FitToLevel(log_->state().feature_level_proposed, command);
   SetEventStorage(command);
   waiting_.push_back({std::move(command), std::move(done)});
   if (std::exchange(flush_posted_, true)) return;

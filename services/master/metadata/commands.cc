@@ -261,6 +261,7 @@ mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
   op.set_crc32c(request.crc32c());
   op.set_chunk_count(request.chunk_count());
   *op.mutable_part_ids() = request.part_ids();
+  op.set_part_digests(request.part_digests());
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   CopyReplacement(request, context, command, op);
   return command;

@@ -260,6 +260,7 @@ namespace {
 std::vector<GatedField> GatedFields() {
   return {
       {"BucketRules.encrypted", 14},
+      {"Command.Commit.part_digests", 14},
   };
 }
 

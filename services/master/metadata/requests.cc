@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/requests.h"
 
+#include <algorithm>
 #include <set>
 #include <string>
 
@@ -68,6 +69,17 @@ absl::Status CheckPlacement(uint32_t chunk_count, uint32_t chunk_bytes,
     if (id.size() > kServerIdBytesMax) return InvalidArgument("avoid_server_ids: not a server id");
   }
   return absl::OkStatus();
+}
+
+template <typename Request>
+absl::Status CheckPreferred(const Request& request) {
+  const auto is_too_long = [](const v1::PreferredServers& one) {
+    return static_cast<uint32_t>(one.server_indexes_size()) > kFragmentsMax;
+  };
+  return static_cast<uint32_t>(request.preferred_size()) > request.chunk_count() ||
+                 std::ranges::any_of(request.preferred(), is_too_long)
+             ? InvalidArgument("preferred: at most one for each chunk, with at most 12 servers")
+             : absl::OkStatus();
 }
 
 absl::Status CheckLimit(uint32_t limit) {
@@ -327,6 +339,7 @@ absl::Status Check(const v1::BeginWriteRequest& request, uint32_t shard_count) {
   if (request.wanted_replicas() > kReplicasMax) return InvalidArgument("wanted_replicas is over 5");
   const uint32_t placed = request.no_placement() ? 0 : request.chunk_count();
   if (request.chunk_count() > kAllocateChunksMax) return InvalidArgument("chunk_count is over 256");
+  RETURN_IF_ERROR(CheckPreferred(request));
   return CheckPlacement(placed, request.chunk_bytes(), request.avoid_server_ids());
 }
 
@@ -336,6 +349,7 @@ absl::Status Check(const v1::AllocateChunksRequest& request) {
   if (request.remembered_server_ids_size() > request.avoid_server_ids_size()) {
     return InvalidArgument("remembered_server_ids must be among avoid_server_ids");
   }
+  RETURN_IF_ERROR(CheckPreferred(request));
   return CheckPlacement(request.chunk_count(), request.chunk_bytes(), request.avoid_server_ids());
 }
 
@@ -368,6 +382,10 @@ absl::Status Check(const v1::CommitObjectRequest& request, uint32_t shard_count)
   RETURN_IF_ERROR(CheckDraft(request.draft_id()));
   const ShardId shard = ShardOfKey(request.key(), shard_count);
   if (ShardOfId(request.draft_id()) != shard) return InvalidArgument("draft_id is not of this key");
+  if (!request.part_digests().empty() &&
+      request.part_digests().size() != request.part_ids().size() * kPartDigestBytes) {
+    return InvalidArgument("part_digests must have 16 bytes for each of part_ids");
+  }
   RETURN_IF_ERROR(CheckIdentity(request.request(), shard));
   return CheckMetadata(request.metadata());
 }

@@ -71,6 +71,7 @@ grpc::ServerUnaryReactor* MasterService::BeginWrite(Context* context,
           if (request->no_placement()) view_.LeaveToCaller(DraftId(result.draft_id()));
           FillBegun(shard, result, expiry_ms, std::move(placements), *response);
           response->set_compress(ShouldCompress(machine_, view_, request->key()));
+          response->set_may_link(view_.MayLink());
           AddStripes(shard, result.fragments(), std::move(stripes), *response->mutable_chunks());
           return absl::OkStatus();
         };

@@ -24,12 +24,7 @@ std::optional<ChunkHandle> HandleOf(absl::string_view path, const std::string& f
   if (!absl::StartsWith(path, StoreLayout(folder).ChunksFolder())) {
     return std::nullopt;
   }
-  uint64_t value = 0;
-  const std::vector<absl::string_view> parts = absl::StrSplit(path, '/');
-  if (parts.back().size() != 16 || !absl::SimpleHexAtoi(parts.back(), &value)) {
-    return std::nullopt;
-  }
-  return ChunkHandle(value);
+  return StoreLayout::HandleOfName(path.substr(path.rfind('/') + 1));
 }
 
 }  // namespace
@@ -237,7 +232,8 @@ void ChunkChecker::OnDiskOperation(DiskId id, const std::string& what) {
       dirty_.insert({id, *handle});
       disk.touched.insert(*handle);
     }
-  } else if (words[0] == "rename") {
+  } else if (words[0] == "rename" || words[0] == "link") {
+    counts_.links += words[0] == "link" ? 1 : 0;
     for (const absl::string_view path : {words[1], words[2]}) {
       if (const auto handle = HandleOf(path, disk.folder)) {
         dirty_.insert({id, *handle});
@@ -494,6 +490,10 @@ void ChunkChecker::OnRead(ChunkHandle handle, absl::string_view bytes) {
 const std::string* ChunkChecker::BytesOf(ChunkHandle handle) const {
   const auto it = chunks_.find(handle);
   return it == chunks_.end() ? nullptr : it->second.bytes.get();
+}
+
+const std::string& ChunkChecker::ContentOf(ChunkHandle chunk) const {
+  return coded_inline_.contains(chunk) ? *coded_inline_.at(chunk) : *chunks_.at(chunk).bytes;
 }
 
 // --- the end ------------------------------------------------------------------------------------

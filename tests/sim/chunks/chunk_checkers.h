@@ -140,6 +140,8 @@ class ChunkChecker {
   }
   void OnRead(ChunkHandle handle, absl::string_view bytes);
   const std::string* BytesOf(ChunkHandle handle) const;
+  // Of a chunk of an object, also if it was written as a stripe.
+  const std::string& ContentOf(ChunkHandle chunk) const;
 
   // --- stripes ---
   using Bytes = std::shared_ptr<const std::string>;
@@ -188,6 +190,7 @@ class ChunkChecker {
     uint64_t bundles_formed = 0;
     uint64_t bundles_dissolved = 0;
     uint64_t pieces_rebuilt = 0;
+    uint64_t links = 0;  // of chunk files
   };
   const Counts& counts() const { return counts_; }
 

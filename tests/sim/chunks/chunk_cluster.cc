@@ -71,6 +71,7 @@ ChunkCluster::ChunkCluster(uint64_t seed, const Profile& profile)
              .cluster_id = kCluster,
              .stripes = profile.stripes,
              .bundles = profile.bundles,
+             .links = profile.links,
              .master_at = [this](const std::string& address) -> SimMaster* {
                for (const MasterSlot& slot : masters_) {
                  if (slot.place.address == address) {

@@ -50,6 +50,7 @@ class ChunkCluster {
     bool stripes = false;   // clients also write chunks that are long enough to be coded
     uint32_t replicas = 3;  // a write requires one fewer
     bool bundles = false;   // with stripes: only small chunks instead, which live longer
+    bool links = false;     // clients also copy objects by links; no replica rots
   };
 
   ChunkCluster(uint64_t seed, const Profile& profile);

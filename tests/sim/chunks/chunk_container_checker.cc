@@ -14,7 +14,9 @@ std::vector<ContainerView::Replica> ChunkChecker::PackedOn(DiskId disk, ChunkHan
 }
 
 std::string ChunkChecker::PathOf(const Disk& disk, ChunkHandle handle) const {
-  return chunkserver::StoreLayout(disk.folder).ChunkFile(handle);
+  const chunkserver::StoreLayout layout(disk.folder);
+  const std::string link = layout.LinkFile(handle);
+  return disk.fs->FileSize(link).ok() ? link : layout.ChunkFile(handle);
 }
 
 bool ChunkChecker::Holds(const Disk& disk, ChunkHandle handle) const {
@@ -22,10 +24,14 @@ bool ChunkChecker::Holds(const Disk& disk, ChunkHandle handle) const {
 }
 
 bool ChunkChecker::HasSoundFile(const Disk& disk, ChunkHandle handle) const {
-  const std::optional<std::string> file = disk.fs->DurableContent(PathOf(disk, handle));
+  const chunkserver::StoreLayout layout(disk.folder);
+  std::optional<std::string> file = disk.fs->DurableContent(layout.LinkFile(handle));
+  const bool is_link = file.has_value();
+  if (!is_link) file = disk.fs->DurableContent(layout.ChunkFile(handle));
   if (!file.has_value() || file->size() <= chunkserver::kChunkPrefixBytes) return false;
   const auto header = chunkserver::DecodeChunkPrefix(*file, file->size());
-  return header.ok() && header->handle == handle && header->cluster_id == disk.cluster_id &&
+  return header.ok() && (is_link || header->handle == handle) &&
+         header->cluster_id == disk.cluster_id &&
          absl::string_view(*file).substr(chunkserver::kChunkPrefixBytes) == *BytesOf(handle);
 }
 

@@ -49,6 +49,7 @@ struct Total {
   uint64_t trimmed = 0;
   uint64_t deaths = 0;
   uint64_t moved = 0;
+  uint64_t links = 0;
   uint64_t migrations = 0;
   std::map<std::string, uint64_t> faults;
 };
@@ -78,6 +79,7 @@ uint32_t Live(uint64_t seed, const ChunkCluster::Profile& profile, absl::Duratio
   total->removed += cluster.checker().counts().removed;
   total->trimmed += cluster.checker().counts().removed_by_trim;
   total->moved += cluster.checker().counts().moved;
+  total->links += cluster.checker().counts().links;
   total->deaths += cluster.checker().counts().deaths;
   for (const auto& [kind, count] : faults.done()) {
     total->faults[kind] += count;
@@ -160,6 +162,19 @@ TEST_F(ChunkSimTest, KeepsItsPromisesUnderFaults) {
 TEST_F(ChunkSimTest, KeepsItsPromisesOnRealLogs) {
   const auto [first, last] = Seeds();
   LiveAll(first, last, /*real_logs=*/true);
+}
+
+TEST_F(ChunkSimTest, KeepsItsPromisesWithLinkedCopies) {
+  const auto [first, last] = Seeds();
+  Total total;
+  for (uint64_t seed = first; seed <= last; ++seed) {
+    ChunkCluster::Profile profile = ProfileOf(seed, /*real_logs=*/false, /*groups=*/1 + seed % 2);
+    profile.links = true;
+    std::string violation;
+    Live(seed, profile, absl::Seconds(90), &violation, &total);
+    ASSERT_EQ(violation, "");
+  }
+  EXPECT_GT(total.links, 0u);
 }
 
 TEST_F(ChunkSimTest, SeedsWithRareEvents) {

@@ -201,7 +201,10 @@ void SimClient::Next() {
     return;
   }
   const uint64_t dice = world_.rng().Below(20);
-  if (dice < 10) {
+  link_sources_.clear();
+  if (world_.links && dice < 6) {
+    StartCopy();
+  } else if (dice < 10) {
     StartPut();
   } else if (dice < 12) {
     StartDelete();
@@ -252,25 +255,88 @@ void SimClient::StartPut() {
       return;
     }
     v1::BeginWriteRequest begin;
-    *begin.mutable_request() = NewRequest(session);
-    begin.set_key(put->key);
     const bool single = world_.rng().OneIn(put->slow ? 2 : 40);
     begin.set_wanted_replicas(single ? 1 : (world_.rng().OneIn(5) ? 2 : 0));
     if (follows_policy_) begin.clear_wanted_replicas();
-    begin.set_with_stripes(put->encodes);
-    begin.set_chunk_count(put->parts.size());
     begin.set_chunk_bytes(static_cast<uint32_t>(length));
-    Call({begin}, [this, put](const MasterAnswer& answer) {
-      if (!answer.status.ok() ||
-          answer.placed.chunks_size() != static_cast<int>(put->parts.size())) {
-        GiveUp(put);
-        return;
+    BeginWrite(put, begin);
+  });
+}
+
+void SimClient::BeginWrite(std::shared_ptr<Put> put, v1::BeginWriteRequest begin) {
+  *begin.mutable_request() = NewRequest(put->session);
+  begin.set_key(put->key);
+  begin.set_with_stripes(put->encodes);
+  begin.set_chunk_count(put->parts.size());
+  Call({begin}, [this, put](const MasterAnswer& answer) {
+    if (!answer.status.ok() || answer.placed.chunks_size() != static_cast<int>(put->parts.size())) {
+      GiveUp(put);
+      return;
+    }
+    put->draft = answer.result.draft_id();
+    put->placements.assign(answer.placed.chunks().rbegin(), answer.placed.chunks().rend());
+    WriteNextChunk(put);
+  });
+}
+
+void SimClient::StartCopy() {
+  v1::GetObjectRequest get;
+  get.set_key(SomeKey(world_.rng().Below(number_ + 1)));
+  get.set_with_stripes(true);
+  get.set_with_content(true);
+  Call({get}, [this](const MasterAnswer& answer) {
+    if (!answer.status.ok()) return StartPut();
+    auto put = std::make_shared<Put>();
+    put->key = SomeKey(number_);
+    v1::BeginWriteRequest begin;
+    for (const v1::ChunkInfo& chunk : answer.object.chunks()) {
+      const std::string& bytes = world_.checker.ContentOf(ChunkHandle(chunk.handle()));
+      put->parts.push_back(std::make_shared<const std::string>(bytes));
+      put->crc = ExtendCrc32c(put->crc, bytes);
+      put->bytes += bytes.size();
+      put->encodes |= chunk.has_stripe();
+      begin.set_chunk_bytes(std::max(begin.chunk_bytes(), chunk.length_bytes()));
+      v1::PreferredServers& preferred = *begin.add_preferred();
+      const auto prefer = [&](const auto& piece) {
+        link_sources_[piece.crc32c()] = ChunkHandle(piece.handle());
+        for (const auto& server : piece.replicas())
+          preferred.add_server_indexes(server.server_index());
+      };
+      prefer(chunk);
+      std::ranges::for_each(chunk.stripe().fragments(), prefer);
+      if (chunk.stripe().parity_fragments() > 0) {
+        preferred.set_data_fragments(chunk.stripe().data_fragments());
       }
-      put->draft = answer.result.draft_id();
-      put->placements.assign(answer.placed.chunks().rbegin(), answer.placed.chunks().rend());
-      WriteNextChunk(put);
+    }
+    WithSession(put->key, [this, put, begin](uint64_t session) {
+      put->session = session;
+      BeginWrite(put, begin);
     });
   });
+}
+
+void SimClient::LinkOnServers(
+    ChunkHandle handle, ChunkHandle source, const std::string& bytes,
+    const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& servers, Done done) {
+  const auto answered = Guard(std::move(done));
+  Later(kChunkTimeout, [answered] { answered(Failed(absl::UnavailableError("no answer"))); });
+  const chunkserver::ChunkStore::NewLink link{handle, source, static_cast<uint32_t>(bytes.size()),
+                                              ComputeCrc32c(bytes)};
+  const auto left = std::make_shared<int>(servers.size());
+  for (const v1::ReplicaLocation& location : servers) {
+    SimChunkServer* const there = world_.server_at(location.address());
+    if (there == nullptr) continue;
+    const NetNode node = there->place().node;
+    world_.network.Send(node_, node, [=, this, address = location.address()] {
+      SimChunkServer* const server = world_.server_at(address);
+      if (server == nullptr) return;
+      server->Link(link, [=, this](const absl::Status& status) {
+        world_.network.Send(node, node_, [=] {
+          if (!status.ok() || --*left == 0) answered(Failed(status));
+        });
+      });
+    });
+  }
 }
 
 void SimClient::WriteNextChunk(std::shared_ptr<Put> put) {
@@ -320,6 +386,9 @@ void SimClient::WriteChunk(std::shared_ptr<Put> put, const v1::ChunkPlacement& p
 void SimClient::WriteToChain(ChunkHandle handle, const ChunkChecker::Bytes& bytes,
                              const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& servers,
                              Done done) {
+  if (const auto source = link_sources_.extract(ComputeCrc32c(*bytes).value)) {
+    return LinkOnServers(handle, source.mapped(), *bytes, servers, std::move(done));
+  }
   const auto answered = Guard(std::move(done));
   Later(kChunkTimeout, [answered] { answered(Failed(absl::UnavailableError("no answer"))); });
   std::vector<std::string> chain;

@@ -62,6 +62,12 @@ class SimClient {
   v1::RequestId NewRequest(uint64_t session);
 
   void StartPut();
+  // Of anybody's object. A chunk whose links fail is written.
+  void StartCopy();
+  void BeginWrite(std::shared_ptr<Put> put, v1::BeginWriteRequest begin);
+  void LinkOnServers(ChunkHandle handle, ChunkHandle source, const std::string& bytes,
+                     const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& servers,
+                     Done done);
   void WriteNextChunk(std::shared_ptr<Put> put);
   void WriteChunk(std::shared_ptr<Put> put, const v1::ChunkPlacement& placement, int tries);
   void WriteToChain(ChunkHandle handle, const ChunkChecker::Bytes& bytes,
@@ -101,6 +107,7 @@ class SimClient {
   std::map<uint32_t, uint64_t> sessions_;   // by shard
   std::map<uint64_t, uint64_t> sequences_;  // by session
   std::map<std::string, Possible> keys_;
+  std::map<uint32_t, ChunkHandle> link_sources_;  // of the running copy, by checksum
   uint64_t puts_ = 0;
   uint64_t failures_ = 0;
 };

@@ -58,6 +58,7 @@ struct ChunkWorld {
   std::string cluster_id;
   bool stripes = false;  // ChunkCluster::Profile
   bool bundles = false;  // likewise
+  bool links = false;    // likewise
   // The process that listens at an address now; null if none does.
   std::function<SimMaster*(const std::string& address)> master_at;
   std::function<SimChunkServer*(const std::string& address)> server_at;

@@ -335,6 +335,14 @@ void SimChunkServer::Finish(uint64_t id, const absl::Status& status) {
   reply(status);
 }
 
+void SimChunkServer::Link(const chunkserver::ChunkStore::NewLink& link, WriteReply reply) {
+  OnDisk([this, link, reply = std::move(reply)] {
+    const absl::Status linked = store_->Link({link}).front();
+    if (linked.ok()) world_.checker.OnServerAck(place_.disk, link.handle);
+    reply(linked);
+  });
+}
+
 void SimChunkServer::Read(ChunkHandle handle, ReadReply reply) {
   OnDisk([this, handle, reply = std::move(reply)] {
     const auto chunk = store_->Open(handle);

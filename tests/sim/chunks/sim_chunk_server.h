@@ -62,6 +62,7 @@ class SimChunkServer {
   // Writes the chunk here and on the servers at `rest`, all or nothing as far as it is told.
   void Write(ChunkHandle handle, std::shared_ptr<const std::string> bytes,
              std::vector<std::string> rest, WriteReply reply);
+  void Link(const chunkserver::ChunkStore::NewLink& link, WriteReply reply);
   // The whole chunk.
   void Read(ChunkHandle handle, ReadReply reply);
   // Whole blocks from `offset` on, for another server's copy.

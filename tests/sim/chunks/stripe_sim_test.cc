@@ -54,7 +54,7 @@ class StripeSimTest : public ::testing::Test {
   using Totals = std::map<std::string, uint64_t>;
 
   static void RunSeeds(uint64_t first, uint64_t last, bool real_logs, size_t groups, bool bundles,
-                       Totals& total) {
+                       Totals& total, bool links = false) {
     for (uint64_t seed = first; seed <= last; ++seed) {
       Rng rng(seed * 7919);
       const size_t servers = rng.Between(5, 8);
@@ -66,6 +66,7 @@ class StripeSimTest : public ::testing::Test {
       profile.surplus_hold_intervals = rng.OneIn(3) ? 60 : 4;
       profile.packs = bundles ? seed % 3 != 0 : seed % 3 == 1;
       profile.bundles = bundles;
+      profile.links = links;
       ChunkCluster cluster(seed, profile);
       const ChunkChecker::Counts& counts = cluster.checker().counts();
       ChangeProtectionAtRandom(cluster);
@@ -86,6 +87,7 @@ class StripeSimTest : public ::testing::Test {
       total["puts"] += cluster.puts();
       total["stripes written"] += counts.stripes_written;
       total["conversions"] += counts.conversions;
+      total["links"] += counts.links;
       total["rebuilds"] += counts.rebuilds;
       total["bundles formed"] += counts.bundles_formed;
       total["bundles dissolved"] += counts.bundles_dissolved;
@@ -148,6 +150,14 @@ class StripeSimTest : public ::testing::Test {
     if (!cluster.RunUntil(done, limit)) cluster.checker().Violate("I7: timed out: " + what);
   }
 };
+
+TEST_F(StripeSimTest, KeepsItsPromisesWithLinkedCopies) {
+  const auto [first, last] = StripeSeeds(Scaled(1, 6));
+  Totals total;
+  ASSERT_NO_FATAL_FAILURE(
+      RunSeeds(first, last, /*real_logs=*/false, 1, /*bundles=*/false, total, /*links=*/true));
+  EXPECT_GT(total["links"], 0u);
+}
 
 TEST_F(StripeSimTest, KeepsItsPromisesUnderFaults) {
   RunUnderFaults(/*seeds=*/Scaled(4, 12), /*real_logs=*/false, /*groups=*/1);

@@ -245,6 +245,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
                   *outcome.mutable_begin_write());
         outcome.mutable_begin_write()->set_compress(ShouldCompress(
             *tools_.machine, *tools_.view, request_.operations(place).begin_write().key()));
+        outcome.mutable_begin_write()->set_may_link(tools_.view->MayLink());
         AddStripes(begun.shard, result.fragments(), std::move(begun.stripes),
                    *outcome.mutable_begin_write()->mutable_chunks());
         return;

@@ -19,6 +19,7 @@
 #include "services/master/metadata/events/replication_calls.h"
 #include "services/master/metadata/history/as_of_reads.h"
 #include "services/master/metadata/objects/encryption_rules.h"
+#include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/objects/version_reads.h"
 #include "services/master/metadata/requests.h"
 
@@ -165,6 +166,12 @@ absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest&
                       v1::StatObjectResponse& response) {
   ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
   Describe(machine, *object, *response.mutable_object());
+  if (request.has_part_index()) {
+    const mlog::EntryNotes notes = NotesOf(*object);
+    const absl::string_view all = notes.part_digests();
+    response.set_part_digest(std::string(
+        absl::ClippedSubstr(all, request.part_index() * kPartDigestBytes, kPartDigestBytes)));
+  }
   return absl::OkStatus();
 }
 

@@ -26,6 +26,7 @@ struct PlacementRequest {
   bool is_fallback = false;                   // the chunks have stripes, so no space is set aside
   DraftId draft = DraftId();                  // 0: the write is only beginning
   std::vector<std::string> failed_ids = {};   // those to avoid on which this write has just failed
+  std::vector<v1::PreferredServers> preferred = {};  // for the first chunks
 };
 
 // A chain: where the replicas of one new chunk go, first server first.
@@ -58,6 +59,9 @@ class PlacementView {
   }
   // The store's setting.
   virtual v1::Compression compression() const { return v1::COMPRESSION_UNSPECIFIED; }
+
+  // Whether the group's feature level allows links.
+  virtual bool MayLink() const { return false; }
 
   // Replicas of a chunk that can be read, best first. Empty: none now.
   virtual std::vector<v1::ReplicaLocation> ReadableReplicas(ChunkHandle handle,

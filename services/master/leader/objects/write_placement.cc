@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Where a leader places new chunks and stripes, and when it makes their writers wait for space.
+#include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
@@ -32,13 +35,32 @@ Placement PlacementOn(const Fleet& fleet, const std::vector<ServerIndex>& server
   return placement;
 }
 
+// Moves each chain to the servers that its writer prefers, if they can take it and `is_safe` agrees.
+// `data_fragments`: k for stripes, 0 for replicas.
+void FollowPreferences(const PlacementRequest& request, uint32_t data_fragments, uint64_t bytes,
+                       absl::FunctionRef<bool(absl::Span<const ServerIndex>)> is_safe,
+                       std::vector<PlacementCandidate>& candidates, Chains& chains) {
+  for (size_t i = 0; i < std::min(chains.size(), request.preferred.size()); ++i) {
+    const v1::PreferredServers& preferred = request.preferred[i];
+    std::vector<ServerIndex> servers;
+    for (const uint32_t index : preferred.server_indexes()) servers.emplace_back(index);
+    if (data_fragments == 0 && servers.size() > chains[i].size()) servers.resize(chains[i].size());
+    if (preferred.data_fragments() == data_fragments && servers.size() == chains[i].size() &&
+        is_safe(servers) && TakeServers(absl::MakeSpan(candidates), servers, bytes)) {
+      chains[i] = std::move(servers);
+    }
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementRequest& request) {
   if (!fleet.directory().known()) {
     return RegistryUnknown();
   }
-  const ChunksToPlace wish{request.chunk_count, request.wanted_replicas, request.required_replicas,
+  // A copy asks for many chunks at once, which need not all fit as replicas. So each gets its chain by itself.
+  const uint32_t together = request.preferred.empty() ? request.chunk_count : 1;
+  const ChunksToPlace wish{together, request.wanted_replicas, request.required_replicas,
                            request.chunk_bytes};
   safety.OnFailures(request.draft, request.failed_ids, Now());
   const ChunkWrite write{request.draft, request.wanted_replicas, request.required_replicas,
@@ -53,14 +75,14 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
     return MakeError(detail, "the space of deleted objects is being reclaimed");
   }
   space.OnPlacement(candidates, wish);
-  const uint64_t bytes = uint64_t{request.chunk_bytes} * request.chunk_count;
+  const uint64_t bytes = uint64_t{request.chunk_bytes} * together;
   HideFullDisks(
       absl::MakeSpan(candidates), request.wanted_replicas, [&](const PlacementCandidate& disk) {
         // The margin is for what was written since the report.
         return disk.free_bytes < bytes || fleet.AvailableBytes(disk.server) <
                                               bytes + WorkingSpaceBytes(disk.capacity_bytes) / 2;
       });
-  const absl::StatusOr<Chains> chains =
+  absl::StatusOr<Chains> chains =
       PlaceChunksIn(fleet.copysets(), candidates, fleet.Census(), wish, rng_);
   if (!chains.ok()) {
     if (ReasonOf(chains.status()) != v1::REASON_NO_SPACE) return chains.status();
@@ -72,6 +94,15 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
     return NotReadyError("waiting for heartbeats from the chunk servers of a second zone",
                          kHeartbeatsRetry);
   }
+  while (chains->size() < request.chunk_count) {
+    ASSIGN_OR_RETURN(const Chains next,
+                     PlaceChunksIn(fleet.copysets(), candidates, fleet.Census(), wish, rng_));
+    chains->push_back(next.front());
+  }
+  FollowPreferences(
+      request, 0, request.chunk_bytes,
+      [&](absl::Span<const ServerIndex> servers) { return safety.MaySeal(write, servers, Now()); },
+      candidates, *chains);
   std::vector<Placement> placements;
   for (const std::vector<ServerIndex>& chain : *chains) {
     if (!request.is_fallback) PromiseIfAccepted(fleet, chain, request.chunk_bytes, Now());
@@ -90,9 +121,15 @@ std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
   const StripesToPlace wish{request.chunk_count, profile.fragments(),
                             conversions.policy().FragmentsPerDomain(profile),
                             geometry.piece_bytes()};
+  Chains stripes = PlaceStripesIn(fleet.copysets(), candidates, wish, rng_);
+  FollowPreferences(
+      request, profile.data, wish.fragment_bytes,
+      [&](absl::Span<const ServerIndex> servers) {
+        return safety.MaySealStripe(servers, conversions.policy());
+      },
+      candidates, stripes);
   std::vector<Placement> placements;
-  for (const std::vector<ServerIndex>& stripe :
-       PlaceStripesIn(fleet.copysets(), candidates, wish, rng_)) {
+  for (const std::vector<ServerIndex>& stripe : stripes) {
     PromiseIfAccepted(fleet, stripe, wish.fragment_bytes, Now());
     placements.push_back(PlacementOn(fleet, stripe));
   }

@@ -29,6 +29,7 @@ PlacementRequest ToPlacement(const Request& request, uint32_t wanted, uint32_t r
   placement.chunk_bytes = request.chunk_bytes();
   placement.avoid_server_ids.assign(request.avoid_server_ids().begin(),
                                     request.avoid_server_ids().end());
+  placement.preferred.assign(request.preferred().begin(), request.preferred().end());
   if constexpr (requires { request.remembered_server_ids(); }) {
     placement.draft = DraftId(request.draft_id());
     const std::set<absl::string_view> remembered(request.remembered_server_ids().begin(),

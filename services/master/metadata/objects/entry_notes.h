@@ -2,17 +2,25 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "services/master/metadata/database/auxiliary_table.h"
 #include "services/master/metadata/objects/object_record.h"
 #include "services/master/metadata/results.h"
 
-// What an entry records about its delivery to other stores (docs/design/replication.md#pending-keys).
+// What an entry records about its parts, and its delivery to other stores (docs/design/replication.md#pending-keys).
 
 namespace ballast::master {
 
 inline mlog::EntryNotes NotesOf(const ObjectRecord& entry) {
   return AuxiliaryTable::Parse<mlog::EntryNotes>(entry.notes());
+}
+
+// The notes of a new entry.
+inline std::string NotesWithParts(const std::string& part_digests) {
+  mlog::EntryNotes notes;
+  notes.set_part_digests(part_digests);
+  return notes.SerializeAsString();
 }
 
 // Null if there is none.

@@ -11,6 +11,7 @@
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
 #include "protos/history.pb.h"
+#include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/objects/lost_entries.h"
 #include "services/master/metadata/objects/rule_table.h"
 #include "services/master/metadata/objects/version_commands.h"
@@ -97,6 +98,7 @@ absl::StatusOr<Shard::Restorable> Shard::FindRestorable(const mlog::RestoreDelet
   facts.wanted_replicas = entry->wanted_replicas();
   facts.replica_source = entry->replica_source();
   facts.metadata = entry->metadata();
+  facts.notes = NotesWithParts(NotesOf(*entry).part_digests());
   facts.has_imported_time = IsKeptId(PublicIdOf(*entry));  // so that it gets its id back
   facts.is_delete_marker = entry->is_delete_marker();
   if (!facts.is_inline && facts.size_bytes > 0) {

@@ -12,6 +12,7 @@
 #include "common/types/limits.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/objects/draft_replicas.h"
+#include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/shard/shard.h"
 
 namespace ballast::master {
@@ -480,6 +481,7 @@ mlog::Result Shard::CommitUpload(const Draft& upload, const mlog::Command& comma
   facts.modified_unix_ms = op.modified_unix_ms();
   facts.wanted_replicas = upload.wanted_replicas;
   facts.replica_source = upload.replica_source;
+  facts.notes = NotesWithParts(op.part_digests());
   facts.metadata = *std::move(metadata);
   if (absl::Status status = PrepareEntry(command.version(), facts); !status.ok()) {
     return Refusal(status);
