@@ -71,6 +71,10 @@ class ChunkIoTransport final : public ChunkTransport {
                                              const v1::CopyChunkRequest& from) override {
     return writes_.CopyChunk(request, from);
   }
+  std::vector<absl::StatusOr<v1::LinkChunksResponse>> LinkChunks(
+      absl::Span<const LinkCall> calls) override {
+    return writes_.LinkChunks(calls);
+  }
   ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) override {
     return reads_.ReadChunk(request, sink);
   }

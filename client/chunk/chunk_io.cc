@@ -38,6 +38,11 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::CopyChunk(const ChunkWriteRequest& req
   return impl_->transport.CopyChunk(request, from);
 }
 
+std::vector<absl::StatusOr<v1::LinkChunksResponse>> ChunkIo::LinkChunks(
+    absl::Span<const LinkCall> calls) {
+  return impl_->transport.LinkChunks(calls);
+}
+
 ChunkReadResult ChunkIo::ReadChunk(const ChunkReadRequest& request, ChunkSink sink) {
   return impl_->transport.ReadChunk(request, sink);
 }

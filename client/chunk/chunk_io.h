@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "absl/types/span.h"
 #include "common/base/crc.h"
 #include "common/types/chunks/local_chunk.h"
 #include "common/types/ids.h"
@@ -87,6 +88,12 @@ struct ChunkWriteRequest {
   bool rarely_read = false;
   // Null: the caller has no other write open.
   std::shared_ptr<WriteGroup> group = nullptr;
+};
+
+// The links that one server is to make.
+struct LinkCall {
+  v1::ReplicaLocation server;
+  v1::LinkChunksRequest request;
 };
 
 struct ChunkWriteResult {
@@ -165,6 +172,10 @@ class ChunkIo {
   //   UNAVAILABLE / COPY_FAILED: they could not get the bytes within stall_timeout, or do not know this call
   absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
                                              const v1::CopyChunkRequest& from);
+
+  // Makes the calls side by side, and returns their responses in order. A call fails as soon as its server is found
+  // silent or its disk has stalled. Its handles are spent then.
+  std::vector<absl::StatusOr<v1::LinkChunksResponse>> LinkChunks(absl::Span<const LinkCall> calls);
 
   // Reads a range into `sink`. On failure what was delivered so far is right and counted.
   //   NOT_FOUND / CHUNK_NOT_FOUND, DATA_LOSS / CHECKSUM_MISMATCH: try another replica

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/cord.h"
 #include "client/chunk/chunk_io.h"
@@ -34,6 +35,9 @@ class ChunkRoute : public ChunkTransport {
                                              const v1::CopyChunkRequest& from) override;
   ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) final;
 };
+
+// A LinkChunks that has begun. Calling it waits for the response.
+using StartedLinks = absl::AnyInvocable<absl::StatusOr<v1::LinkChunksResponse>()>;
 
 inline absl::Status AsSilence(absl::Status status) {
   status.SetPayload(kSilencePayload, absl::Cord());

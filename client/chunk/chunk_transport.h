@@ -26,6 +26,10 @@ class ChunkTransport {
                                                       ChunkSource source) = 0;
   virtual absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
                                                      const v1::CopyChunkRequest& from) = 0;
+  virtual std::vector<absl::StatusOr<v1::LinkChunksResponse>> LinkChunks(
+      absl::Span<const LinkCall> calls) {
+    return {calls.size(), absl::UnimplementedError("this transport makes no links")};
+  }
   virtual ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) = 0;
   virtual bool IsLocal(const v1::ReplicaLocation& /*server*/) { return false; }
   // Begins a write whose bytes follow in steps, so that one thread can run several. By default they are

@@ -151,6 +151,23 @@ absl::StatusOr<std::unique_ptr<ChunkUpload>> InProcessTransport::OpenWrite(
   return std::make_unique<Upload>(*this, request);
 }
 
+StartedLinks InProcessTransport::StartLinks(const LinkCall& call) const {
+  // The disk's thread uses them also after the caller has left.
+  const auto messages =
+      std::make_shared<std::pair<v1::LinkChunksRequest, v1::LinkChunksResponse>>();
+  if (servers_ == nullptr || !servers_->MayHost(call.server.server_id())) return nullptr;
+  messages->first = call.request;
+  const DiskCall disk;
+  const auto done = [messages, notify = disk.Done()](const absl::Status& status) {
+    notify(status);
+  };
+  if (!servers_->LinkOwn(messages->first, messages->second, done)) return nullptr;
+  return [=, address = call.server.address()]() -> absl::StatusOr<v1::LinkChunksResponse> {
+    RETURN_IF_ERROR(disk.Wait({address}, kOwnDiskTimeout).value_or(DiskStalled()));
+    return std::move(messages->second);
+  };
+}
+
 namespace {
 
 // So much is still in the processor's cache when it has been read and is checked.

@@ -29,6 +29,8 @@ class InProcessTransport final : public ChunkRoute {
   absl::StatusOr<ReadEnd> ContinueRead(const ChunkReadRequest& request, RangeReceiver& receiver,
                                        ChunkSink sink) override;
   absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(const ChunkWriteRequest& request) override;
+  // Null if the server is not in this process, or does not accept the call this way.
+  StartedLinks StartLinks(const LinkCall& call) const;
 
  private:
   class Upload;

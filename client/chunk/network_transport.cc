@@ -541,6 +541,7 @@ namespace {
 constexpr char kWriteMethod[] = "/ballast.v1.ChunkData/WriteChunk";
 constexpr char kReadMethod[] = "/ballast.v1.ChunkData/ReadChunk";
 constexpr char kCopyMethod[] = "/ballast.v1.ChunkData/CopyChunk";
+constexpr char kLinkMethod[] = "/ballast.v1.ChunkData/LinkChunks";
 
 }  // namespace
 
@@ -709,6 +710,23 @@ absl::StatusOr<ChunkWriteResult> GrpcChunks::Copy(const ChunkWriteRequest& reque
     result.server_ids.push_back(request.chain[i].server_id());
   }
   return result;
+}
+
+StartedLinks GrpcChunks::StartLinks(const LinkCall& call) {
+  const std::string& address = call.server.address();
+  return [begun = Begin(
+              address, kLinkMethod, options_.stall_timeout, SerializeMessage(call.request),
+              /*last=*/true, {&address, 1})]() mutable -> absl::StatusOr<v1::LinkChunksResponse> {
+    grpc::ByteBuffer reply;
+    if (begun.open) begun.call->Read(&reply);
+    RETURN_IF_ERROR(begun.call->Finish());
+    begun.lease.KeepForReuse();
+    v1::LinkChunksResponse response;
+    if (!ParseMessage(reply, &response)) {
+      return absl::InternalError("malformed response from the chunk server");
+    }
+    return response;
+  };
 }
 
 }  // namespace ballast::client

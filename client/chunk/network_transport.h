@@ -90,6 +90,7 @@ class GrpcChunks {
   absl::Status Read(const ChunkReadRequest& request, RangeReceiver& receiver, ChunkSink sink);
   absl::StatusOr<ChunkWriteResult> Copy(const ChunkWriteRequest& request,
                                         const v1::CopyChunkRequest& from);
+  StartedLinks StartLinks(const LinkCall& call);
 
  private:
   // Copies cost their caller nothing, so nothing else would hold it back.
@@ -128,6 +129,7 @@ class NetworkTransport final : public ChunkRoute {
                                              const v1::CopyChunkRequest& from) override {
     return grpc_.Copy(request, from);
   }
+  StartedLinks StartLinks(const LinkCall& call) { return grpc_.StartLinks(call); }
 
  private:
   struct Lanes {

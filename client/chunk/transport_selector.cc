@@ -192,4 +192,17 @@ absl::StatusOr<ChunkWriteResult> TransportSelector::CopyChunk(const ChunkWriteRe
   return network_.CopyChunk(request, from);
 }
 
+std::vector<absl::StatusOr<v1::LinkChunksResponse>> TransportSelector::LinkChunks(
+    absl::Span<const LinkCall> calls) {
+  std::vector<StartedLinks> started;
+  for (const LinkCall& call : calls) {
+    StartedLinks own = in_process_.StartLinks(call);
+    started.push_back(own != nullptr ? std::move(own) : network_.StartLinks(call));
+  }
+  std::vector<absl::StatusOr<v1::LinkChunksResponse>> responses;
+  responses.reserve(started.size());
+  for (StartedLinks& wait : started) responses.push_back(wait());
+  return responses;
+}
+
 }  // namespace ballast::client

@@ -22,6 +22,8 @@ class TransportSelector final : public ChunkRoute {
                                               ChunkSource source) override;
   absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
                                              const v1::CopyChunkRequest& from) override;
+  std::vector<absl::StatusOr<v1::LinkChunksResponse>> LinkChunks(
+      absl::Span<const LinkCall> calls) override;
   absl::StatusOr<ReadEnd> ContinueRead(const ChunkReadRequest& request, RangeReceiver& receiver,
                                        ChunkSink sink) override;
   bool IsLocal(const v1::ReplicaLocation& server) override { return same_host_.IsLocal(server); }

@@ -104,6 +104,7 @@ class GatheringMasterApi final : public MasterApi {
     if (type == v1::BeginWriteRequest::descriptor()) {
       const auto& begin = static_cast<const v1::BeginWriteRequest&>(request);
       if (begin.accepts_spare() && begin.chunk_bytes() > kGatheredBeginBytesMax) return false;
+      if (begin.preferred_size() > kOperationsMax) return false;  // a few would fill a batch
     }
     return type == v1::BatchRequest::descriptor()
                ? static_cast<const v1::BatchRequest&>(request).operations_size() <= kOperationsMax

@@ -83,9 +83,10 @@ DraftWriter::DraftWriter(MetadataClient& metadata, ChunkTransport& transport, Se
 absl::StatusOr<PutResult> DraftWriter::Run() {
   const Cancellation::Hook hook(put_.cancel, [this] { stop_.Cancel(); });
   absl::Status status = Begin();
-  if (status.ok()) {
-    status = RunWorkers();
-  }
+  if (status.ok()) status = LinkChunks();
+  const bool is_linked = !linked_.empty() && linked_.size() == next_link_.position &&
+                         next_link_.offset_bytes == source_.size_bytes();
+  if (status.ok() && !is_linked) status = RunWorkers();
   if (committed_.has_value()) {
     status = absl::OkStatus();  // the commit decides, even if a worker has failed since
   } else if (status.ok()) {
@@ -125,9 +126,12 @@ absl::Status DraftWriter::Begin() {
                         absl::c_none_of(put_.metadata, [](const auto& entry) {
                           return entry.first == kEncryptionEntry;
                         }));
+  RETURN_IF_ERROR(PlanLinks());
+  *request.mutable_preferred() = PreferredServers();
   {
     absl::MutexLock lock(&mu_);
-    request.set_chunk_count(static_cast<uint32_t>(std::min(ChunksLeftAtMost(), ChunksAhead())));
+    request.set_chunk_count(static_cast<uint32_t>(
+        std::max<uint64_t>(links_.size(), std::min(ChunksLeftAtMost(), ChunksAhead()))));
   }
   // The mean length, so that a short last chunk does not ask for the space of a whole one.
   const std::optional<uint64_t> size = source_.size_bytes();
@@ -135,6 +139,7 @@ absl::Status DraftWriter::Begin() {
                                   ? CeilDiv(*size, std::max<uint64_t>(request.chunk_count(), 1))
                                   : chunk_bytes_;
   request.set_chunk_bytes(static_cast<uint32_t>(std::clamp<uint64_t>(mean_bytes, 1, chunk_bytes_)));
+  if (!links_.empty()) request.set_chunk_bytes(LinkedChunkBytes());
   request.set_with_stripes(request.chunk_bytes() >= kCodedChunkBytesMin);
   request.set_accepts_spare(part_.upload_id == 0 && metadata_.CountWrite());
   const std::vector<std::string> avoid = health_.ToAvoid(RealClock().SteadyNow());
@@ -154,6 +159,7 @@ absl::Status DraftWriter::Begin() {
   required_replicas_ = std::max(response.required_replicas(), 1u);
   wanted_replicas_ = response.wanted_replicas();
   compress_ = response.compress() && put_.may_compress;
+  may_link_ = response.may_link();
   renew_every_ = absl::Milliseconds(std::max(response.expiry_ms(), 3u)) / 3;
   if (checks_space && !(may_shrink && compress_) && !response.chunks().empty()) {
     const uint64_t bytes = LeastDiskBytes(*size, required_replicas_, response.chunks(0));
@@ -324,11 +330,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
       return absl::InternalError("the master placed a chunk on no server");
     }
     if (placement.ok()) {
-      std::vector<v1::ReplicaLocation> chain = StripeServers(job, *placement);
-      if (chain.empty()) {
-        placement->clear_stripe();
-        chain.assign(placement->servers().begin(), placement->servers().end());
-      }
+      const std::vector<v1::ReplicaLocation> chain = ChooseChain(job, *placement);
       const auto roomy = std::count_if(
           chain.begin(), chain.end(),
           [&](const v1::ReplicaLocation& s) { return !full.contains(s.server_id()); });
@@ -347,7 +349,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
       RETURN_IF_ERROR(source_status);
       absl::Status status = result.status();
       if (result.ok()) {
-        status = Seal(job, *placement, chain, *result);
+        status = Seal({{job, *placement, chain, *result}});
         if (ReasonOf(status) != v1::REASON_CHUNK_UNAVAILABLE) {
           return status;
         }
@@ -452,49 +454,54 @@ absl::Status DraftWriter::Bind() {
   return absl::OkStatus();
 }
 
-bool DraftWriter::OnWritten(const Job& job, const ChunkWriteResult& result) {
+bool DraftWriter::OnWritten(absl::Span<const Written> chunks) {
   absl::MutexLock lock(&mu_);
-  if (done_.size() <= job.position) {
-    done_.resize(job.position + 1);
+  bool rewritten = false;
+  for (const auto& [job, placement, chain, result] : chunks) {
+    if (done_.size() <= job.position) {
+      done_.resize(job.position + 1);
+    }
+    rewritten = done_[job.position].length_bytes != 0;
+    done_[job.position] = job.content.has_value()
+                              ? Done{job.content->length_bytes(), Crc32c{job.content->crc32c()}}
+                              : Done{result.length_bytes, result.crc32c};
+    if (!rewritten) ++written_count_;
+    if (job.is_last) chunk_count_ = job.position + 1;
   }
-  const bool rewritten = done_[job.position].length_bytes != 0;
-  done_[job.position] = job.content.has_value()
-                            ? Done{job.content->length_bytes(), Crc32c{job.content->crc32c()}}
-                            : Done{result.length_bytes, result.crc32c};
-  if (!rewritten) ++written_count_;
-  if (job.is_last) chunk_count_ = job.position + 1;
   return part_.upload_id == 0 && written_count_ == chunk_count_ &&
-         (chunk_count_ == 1 || (began_with_spare_ && !rewritten));
+         (chunk_count_ == chunks.size() || (began_with_spare_ && !rewritten));
 }
 
-absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placement,
-                               const std::vector<v1::ReplicaLocation>& chain,
-                               const ChunkWriteResult& result) {
+absl::Status DraftWriter::Seal(absl::Span<const Written> chunks) {
   v1::SealChunksRequest request = MakeSeal();
-  v1::SealedChunk& sealed = *request.add_chunks();
-  sealed.set_handle(placement.handle());
-  sealed.set_position(job.position);
-  sealed.set_length_bytes(result.length_bytes);
-  sealed.set_crc32c(result.crc32c.value);
-  if (job.content.has_value()) *sealed.mutable_content() = *job.content;
-  for (const v1::ReplicaLocation& server : chain) {
-    if (!placement.has_stripe()) sealed.add_server_indexes(server.server_index());
-    health_.Works(server.server_id());
+  for (const auto& [job, placement, chain, result] : chunks) {
+    v1::SealedChunk& sealed = *request.add_chunks();
+    sealed.set_handle(placement.handle());
+    sealed.set_position(job.position);
+    sealed.set_length_bytes(result.length_bytes);
+    sealed.set_crc32c(result.crc32c.value);
+    if (job.content.has_value()) *sealed.mutable_content() = *job.content;
+    for (const v1::ReplicaLocation& server : chain) {
+      if (!placement.has_stripe()) sealed.add_server_indexes(server.server_index());
+      health_.Works(server.server_id());
+    }
+    if (placement.has_stripe()) *sealed.mutable_stripe() = placement.stripe();
   }
-  if (placement.has_stripe()) *sealed.mutable_stripe() = placement.stripe();
   RETURN_IF_ERROR(
-      OnWritten(job, result)
+      OnWritten(chunks)
           ? SealAndCommit(std::move(request))
           : metadata_.Mutate<v1::SealChunksResponse>(std::move(request), Control()).status());
   unbound_ = false;
   TouchDraft();
-  if (put_.progress != nullptr && job.content.has_value()) {
-    put_.progress->bytes_done += job.content->length_bytes() - job.length_bytes;
-  }
   absl::MutexLock lock(&mu_);
-  const uint32_t replicas =
-      placement.has_stripe() ? wanted_replicas_ : static_cast<uint32_t>(chain.size());
-  least_replicas_ = least_replicas_ == 0 ? replicas : std::min(least_replicas_, replicas);
+  for (const auto& [job, placement, chain, result] : chunks) {
+    if (put_.progress != nullptr && job.content.has_value()) {
+      put_.progress->bytes_done += job.content->length_bytes() - job.length_bytes;
+    }
+    const uint32_t replicas =
+        placement.has_stripe() ? wanted_replicas_ : static_cast<uint32_t>(chain.size());
+    least_replicas_ = least_replicas_ == 0 ? replicas : std::min(least_replicas_, replicas);
+  }
   return absl::OkStatus();
 }
 
@@ -626,19 +633,21 @@ absl::StatusOr<std::unique_ptr<DraftWriter::Job>> DraftWriter::NextJob(
   }
   absl::MutexLock source_lock(&source_mu_);
   auto job = std::make_unique<Job>();
-  job->offset_bytes = next_offset_;
-  RETURN_IF_ERROR(source_.rereadable() ? Locate(*job) : ReadStream(buffer, extra, *job));
-  if (job->length_bytes == 0) {
-    return nullptr;
-  }
-  next_offset_ += job->length_bytes;
-  absl::MutexLock lock(&mu_);
-  if (next_position_ == kChunksPerObjectMax) {
-    return InvalidArgument(absl::StrCat(
-        "more than ", FormatBytes(chunk_bytes_ * kChunksPerObjectMax),
-        " from a source of unknown size; store it from a file, or use a larger chunk size"));
-  }
-  job->position = next_position_++;
+  do {
+    *job = {.offset_bytes = next_offset_};
+    RETURN_IF_ERROR(source_.rereadable() ? Locate(*job) : ReadStream(buffer, extra, *job));
+    if (job->length_bytes == 0) {
+      return nullptr;
+    }
+    next_offset_ += job->length_bytes;
+    absl::MutexLock lock(&mu_);
+    if (next_position_ == kChunksPerObjectMax) {
+      return InvalidArgument(absl::StrCat(
+          "more than ", FormatBytes(chunk_bytes_ * kChunksPerObjectMax),
+          " from a source of unknown size; store it from a file, or use a larger chunk size"));
+    }
+    job->position = next_position_++;
+  } while (linked_.contains(job->position));
   return job;
 }
 

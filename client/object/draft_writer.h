@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/types/span.h"
 #include "client/chunk/chunk_transport.h"
 #include "client/master/metadata_client.h"
 #include "client/object/chunk_buffer.h"
@@ -45,6 +47,7 @@ void AddMetadata(const PutOptions& put, Request& request) {
 //   source -> commit; on any error -> abort.
 //
 // An object of one chunk, the usual one, takes no thread of its own, and one call seals and commits.
+// Whole chunks of another object are linked first, in batches. The workers get those that are left.
 // A write that gets a spare draft begins without a log entry, and commits with its last seal.
 //
 // A chunk is sealed while its worker still has its bytes: from then on the masters keep its
@@ -85,6 +88,22 @@ class DraftWriter {
     Crc32c crc32c;
   };
 
+  // A chunk that is durable, and not sealed yet.
+  struct Written {
+    const Job& job;
+    const v1::ChunkPlacement& placement;
+    std::vector<v1::ReplicaLocation> chain;
+    ChunkWriteResult result;
+  };
+  // A whole chunk of the source whose stored bytes its servers could link.
+  struct Link {
+    Job job;  // describes the stored bytes
+    // Coded: each fragment has one server. Otherwise the only fragment has the replicas.
+    v1::Stripe source;
+  };
+  // So many links share their calls and syncs: a GiB, with the usual chunks.
+  static constexpr size_t kLinkBatchMax = 128;
+
   absl::Status Begin();
   absl::Status RunWorkers();
   void RenewUntilWorkersEnd();
@@ -123,20 +142,33 @@ class DraftWriter {
   absl::Status ReadJob(const Job& job, uint64_t offset, char* out, size_t bytes);
 
   // --- draft_writer_stripes.cc ---
-  // The servers of the placement's fragments, in order. Empty if the chunk is to be replicated.
-  std::vector<v1::ReplicaLocation> StripeServers(const Job& job,
-                                                 const v1::ChunkPlacement& placement) const;
+  // The servers of the placement's fragments, in order. If the chunk is to be replicated instead, those of its
+  // replicas, and the placement loses its stripe.
+  static std::vector<v1::ReplicaLocation> ChooseChain(const Job& job,
+                                                      v1::ChunkPlacement& placement);
   // As TryChunk. Completes the stripe for Seal; an error names the server that failed.
   absl::StatusOr<ChunkWriteResult> TryStripe(const Job& job, v1::Stripe& stripe,
                                              bool leave_if_silent, absl::Status* source_status);
 
-  // CHUNK_UNAVAILABLE: write it again.
-  absl::Status Seal(const Job& job, const v1::ChunkPlacement& placement,
-                    const std::vector<v1::ReplicaLocation>& chain, const ChunkWriteResult& result);
+  // --- draft_writer_links.cc ---
+  // Fills links_ with the next batch; none at the end.
+  absl::Status PlanLinks();
+  // For the chunks of links_.
+  google::protobuf::RepeatedPtrField<v1::PreferredServers> PreferredServers() const;
+  uint32_t LinkedChunkBytes() const;
+  // Links and seals what it can. Fails only as the whole write would.
+  absl::Status LinkChunks();
+  // Of links_, with a placement for each. False: a server does not respond, or cannot link.
+  absl::StatusOr<bool> LinkBatch(std::vector<v1::ChunkPlacement> placements);
+  // Whether it is stored as this write would store it.
+  absl::StatusOr<bool> HasWantedCompression(const Job& job);
+
+  // CHUNK_UNAVAILABLE: write them again.
+  absl::Status Seal(absl::Span<const Written> chunks);
   // The same of the last chunk, and in the same call the commit, whose outcome is kept for Commit.
   absl::Status SealAndCommit(v1::SealChunksRequest seal);
-  // Records a written chunk. True, for one chunk at most, if its seal is to carry the commit.
-  bool OnWritten(const Job& job, const ChunkWriteResult& result);
+  // Records chunks that are sealed together. True, for one seal at most, if it is to carry the commit.
+  bool OnWritten(absl::Span<const Written> chunks);
   // Requires: all chunks are written.
   PutResult Sum();
   // Without chunks.
@@ -152,6 +184,7 @@ class DraftWriter {
   absl::StatusOr<v1::ChunkPlacement> TakePlacement(uint64_t length_bytes,
                                                    const std::vector<std::string>& avoid,
                                                    const std::string& culprit);
+  // The first chunks are those of links_.
   absl::StatusOr<std::vector<v1::ChunkPlacement>> Allocate(uint32_t count, uint64_t length_bytes,
                                                            const std::vector<std::string>& avoid,
                                                            const std::string& culprit = "");
@@ -181,10 +214,17 @@ class DraftWriter {
   uint32_t required_replicas_ = 1;
   uint32_t wanted_replicas_ = 0;
   bool compress_ = false;
+  bool may_link_ = false;
   bool began_with_spare_ = false;
   std::atomic<bool> unbound_{false};  // it is a spare, and no seal has succeeded
   absl::Duration renew_every_;
   std::optional<absl::StatusOr<v1::CommitObjectResponse>> committed_;
+
+  // These change only before the workers start.
+  std::vector<Link> links_;
+  Job next_link_;                   // its position and offset: where PlanLinks continues
+  bool is_incompressible_ = false;  // by a sample of the source
+  std::set<uint64_t> linked_;       // the positions that are sealed
 
   absl::Mutex source_mu_;  // held while the next chunk is found; before mu_
   std::string head_ ABSL_GUARDED_BY(source_mu_);

@@ -223,6 +223,7 @@ absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
   request.set_chunk_count(count);
   request.set_chunk_bytes(static_cast<uint32_t>(length_bytes));
   request.set_with_stripes(count > 0);
+  *request.mutable_preferred() = PreferredServers();
   for (const std::string& id : avoid) {
     request.add_avoid_server_ids(id);
     if (id != culprit && id != MachineOfServer(culprit)) {
@@ -301,8 +302,8 @@ absl::Status DraftWriter::Compress(Job& job, std::optional<ChunkBuffer>& buffer)
 
 // How a DraftWriter stores a chunk as a stripe.
 
-std::vector<v1::ReplicaLocation> DraftWriter::StripeServers(
-    const Job& job, const v1::ChunkPlacement& placement) const {
+std::vector<v1::ReplicaLocation> DraftWriter::ChooseChain(const Job& job,
+                                                          v1::ChunkPlacement& placement) {
   const StripeGeometry geometry{ErasureProfile::Of(placement.stripe()), job.length_bytes};
   std::vector<v1::ReplicaLocation> servers;
   for (const v1::Stripe::Fragment& fragment : placement.stripe().fragments()) {
@@ -311,8 +312,9 @@ std::vector<v1::ReplicaLocation> DraftWriter::StripeServers(
   const bool usable = geometry.profile.coded() && geometry.valid() &&
                       servers.size() == geometry.profile.fragments() &&
                       servers.size() == static_cast<size_t>(placement.stripe().fragments_size());
-  if (!usable) servers.clear();
-  return servers;
+  if (usable) return servers;
+  placement.clear_stripe();
+  return {placement.servers().begin(), placement.servers().end()};
 }
 
 absl::StatusOr<ChunkWriteResult> DraftWriter::TryStripe(const Job& job, v1::Stripe& stripe,

@@ -411,9 +411,10 @@ absl::StatusOr<GetResult> ObjectReader::Get(const std::string& key, Sink& sink,
 absl::StatusOr<std::unique_ptr<Source>> ObjectReader::OpenSource(const v1::ObjectInfo& object,
                                                                  ByteRange range,
                                                                  Cancellation* cancel) {
-  ASSIGN_OR_RETURN(auto found,
-                   metadata_.GetStoredLayout(object.key(), object.version_id(),
-                                             CallControl{cancel, {}}, range.offset_bytes));
+  ASSIGN_OR_RETURN(
+      auto found,
+      metadata_.GetStoredLayout(object.key(), object.version_id(), CallControl{cancel, {}},
+                                range.offset_bytes, std::nullopt, range.length_bytes.value_or(0)));
   if (found.object().generation() != object.generation()) {
     return MakeError(v1::REASON_GENERATION_GONE,
                      absl::StrCat("'", object.key(), "' was replaced while it was being copied"));

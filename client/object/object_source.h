@@ -10,7 +10,7 @@
 namespace ballast::client {
 
 // A range of one generation of a stored object, as what a Put to the same cluster reads. Such a Put has chunk
-// servers copy it; ReadAt is for what they cannot: inline values, parts of blocks, compressed chunks, and whatever they failed at.
+// servers link or copy it; ReadAt is for what they cannot: inline values, parts of blocks, compressed chunks, and whatever they failed at.
 //
 // Thread-safe. Lifetime: all that it is given by reference or pointer outlives it. Failure: as ObjectReader::Get.
 class ObjectSource final : public Source {
@@ -33,6 +33,8 @@ class ObjectSource final : public Source {
   uint64_t chunk_bytes() const;
   // What one new chunk is to hold from this offset of the range on. Without sources: servers cannot copy it.
   absl::StatusOr<v1::CopyChunkRequest> PlanCopy(uint64_t offset);
+  // The chunk that holds this offset of the range.
+  absl::StatusOr<v1::ChunkInfo> ChunkAt(uint64_t offset) { return pages_.Holding(begin_ + offset); }
 
  private:
   // From this offset of the range to the end of its chunk, of the range, or of `bytes_max`.

@@ -85,11 +85,13 @@ absl::StatusOr<v1::PartInfo> Uploads::PutPart(const std::string& key, uint64_t u
 absl::StatusOr<v1::CommitObjectResponse> Uploads::Complete(const std::string& key,
                                                            uint64_t upload_id,
                                                            const std::vector<uint64_t>& part_ids,
-                                                           const PutOptions& put) {
+                                                           const PutOptions& put,
+                                                           const std::string& part_digests) {
   v1::CommitObjectRequest request;
   request.set_key(key);
   request.set_draft_id(upload_id);
   request.mutable_part_ids()->Assign(part_ids.begin(), part_ids.end());
+  request.set_part_digests(part_digests);
   AddPrecondition(put, request);
   AddMetadata(put.metadata, request);
   return MutateGuarded<v1::CommitObjectResponse>(metadata_, put.guard, std::move(request),

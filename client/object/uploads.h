@@ -57,11 +57,13 @@ class Uploads {
 
   // Makes the parts with these ids (PartInfo), in this order, the object, and ends the upload. Of `put`, its
   // metadata are added to the upload's, and if_generation_match and cancel are as ever.
+  // `part_digests` is as in CommitObjectRequest.
   //   INVALID_ARGUMENT   a part was replaced since, is not finished or is named twice; the upload lives
   //   FAILED_PRECONDITION / GENERATION_MISMATCH   the upload lives
   absl::StatusOr<v1::CommitObjectResponse> Complete(const std::string& key, uint64_t upload_id,
                                                     const std::vector<uint64_t>& part_ids,
-                                                    const PutOptions& put);
+                                                    const PutOptions& put,
+                                                    const std::string& part_digests = "");
 
   // Ends the upload and frees its parts. OK also if it has ended.
   absl::Status Abort(uint64_t upload_id, Cancellation* cancel = nullptr);

@@ -55,6 +55,18 @@ absl::StatusOr<v1::ObjectInfo> Versions::Stat(const std::string& key,
   return std::move(*response.mutable_object());
 }
 
+absl::StatusOr<std::string> Versions::PartDigest(const v1::ObjectInfo& object,
+                                                 uint32_t part_index) {
+  v1::StatObjectRequest request;
+  request.set_key(object.key());
+  request.set_version_id(object.version_id());
+  request.set_part_index(part_index);
+  const auto response = client_.metadata().Ask<v1::StatObjectResponse>(request, control_);
+  if (absl::IsNotFound(response.status())) return "";
+  RETURN_IF_ERROR(response.status());
+  return response->object().generation() == object.generation() ? response->part_digest() : "";
+}
+
 absl::StatusOr<ListResult> Versions::List(const ListOptions& options,
                                           std::optional<uint64_t> after_version_id) {
   if (options.as_of.has_value())

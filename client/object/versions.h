@@ -46,6 +46,9 @@ class Versions {
   absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key, std::optional<uint64_t> version_id,
                                       const std::optional<v1::AsOf>& as_of = std::nullopt);
 
+  // What the upload of this object recorded for a part, counted from 0. Empty if there is none, or the object is gone.
+  absl::StatusOr<std::string> PartDigest(const v1::ObjectInfo& object, uint32_t part_index);
+
   // One page of versions, markers and common prefixes; at most 1000. To continue, pass the last entry's
   // key as start_after and its generation as `after_version_id`.
   absl::StatusOr<ListResult> List(const ListOptions& options,

@@ -21,7 +21,7 @@ UNDONE = "undone"  # has an undo window of its own, which no full disk ends
 SETTINGS = {"scrub_days": 9, "repair_total_mbps": 90_000, "rebalance_total_mbps": 80_000, "draft_expiry_ms": 7_000_000}
 # For each kind there is a method Ledger._write_KIND.
 KINDS = ("key", "setting", "bucket", "inline", "deleted", "replaced", "versions", "multipart", "encrypted", "file",
-         "large", "packed")
+         "large", "packed", "copied")
 UNDO_KINDS = ("undeletable", "overwritten")
 
 
@@ -165,6 +165,20 @@ class Ledger:
 
     def _write_large(self, machine, name, rng):
         self._put(machine, name, rng.randbytes(rng.randrange(1_100_000, 1_500_000)))
+
+    def _write_copied(self, machine, name, rng):
+        """Its fragments are long enough to be linked. The source is deleted in half of the cases."""
+        data, source, path = rng.randbytes(4_300_000), f"{name}-source", f"/{BUCKET}/{name}"
+        if renames := rng.random() < 0.5:
+            send(machine, "PUT", f"/{BUCKET}/{source}", body=data)
+        else:
+            self._put(machine, source, data)
+        response = send(machine, "PUT", path, headers={"x-amz-copy-source": f"/{BUCKET}/{source}"})
+        if response.code:  # a copy can fail with status 200
+            raise RequestError(response.status, element("Message", response))
+        self.record(machine, path[1:], lambda reader: get(reader, path) == data)
+        if renames:
+            send(machine, "DELETE", f"/{BUCKET}/{source}")
 
     def _write_file(self, machine, name, rng):
         file = rng.choice(self._files)

@@ -64,6 +64,10 @@ class Disks:
             file.seek(offset)
             file.write(bytes([byte ^ 1 << rng.randrange(8)]))
         self._damaged.add(replica)
+        if not replica.packed:  # its other names are damaged too
+            names = {handle: name for handle, name in replicas(path.parents[2]).items() if name.inode == replica.inode}
+            self._damaged.update(names.values())
+            self.hurt(names)
         return f"{path.name} at byte {offset}"
 
     def healed(self):

@@ -21,6 +21,7 @@ class Writer(threading.Thread):
     KEYS = 150
     SIZES = (0, 100, 4000, 60_000, 60_000, 60_000, 70_000, 900_000)
     WEIGHTS = (120, 60, 19, 1)  # of put, check, delete and upload
+    COPY_WEIGHT = 0
     PAUSE_SECONDS = 0.02
 
     def __init__(self, s3, name, seed):
@@ -41,7 +42,8 @@ class Writer(threading.Thread):
         keys = [self.key_for(f"{self.name}/{number}") for number in range(self.KEYS)]
         while not self.stop.wait(self.PAUSE_SECONDS):
             number = min(self.rng.randrange(self.KEYS), self.rng.randrange(self.KEYS))
-            action = self.rng.choices((self.put, self.check, self.delete, self.upload), self.WEIGHTS)[0]
+            action = self.rng.choices((self.put, self.check, self.delete, self.upload, self.copy),
+                                      (*self.WEIGHTS, self.COPY_WEIGHT))[0]
             with self.lock:
                 try:
                     action(keys[number])
@@ -64,6 +66,16 @@ class Writer(threading.Thread):
 
     def delete(self, key):
         self.change(key, None, self.s3.delete_object)
+
+    def copy(self, key):
+        sources = sorted(name for name, digest in self.acknowledged.items()
+                         if digest and name != key and name not in self.uncertain)
+        if sources:
+            source = self.rng.choice(sources)
+            self.acknowledged.setdefault(key, None)
+            self.uncertain[key] = self.acknowledged[source]
+            self.s3.copy_object(Bucket="files", Key=key, CopySource={"Bucket": "files", "Key": source})
+            self.acknowledged[key] = self.uncertain.pop(key)
 
     def upload(self, key):
         pieces = [mixed(self.rng.randbytes(PART_BYTES)), self.rng.randbytes(1000)]

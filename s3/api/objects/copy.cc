@@ -35,8 +35,8 @@
 
 namespace ballast::s3 {
 
-// Chunk servers copy the bytes. The endpoint reads them only to compute a checksum, or the MD5 of a short copy or
-// of one of the source's parts.
+// Chunk servers link or copy the bytes. The endpoint reads them only to compute a checksum, or the MD5 of a short copy
+// or of a part of the source for which none is recorded.
 // If the copy has another data key than its source, the endpoint decrypts and encrypts them instead.
 
 namespace {
@@ -133,14 +133,28 @@ absl::StatusOr<client::MetadataPairs> HashRange(Call& call, const FoundSource& s
   return digests;
 }
 
-// Copying an object along its parts must give its ETag again, which needs the MD5 of each.
-bool IsPartOf(const v1::ObjectInfo& object, uint64_t offset, uint64_t length) {
+// The index of the part that is exactly this range.
+std::optional<uint32_t> FindPart(const v1::ObjectInfo& object, uint64_t offset, uint64_t length) {
   uint64_t begin = 0;
-  for (const uint64_t size : PartSizesOf(object)) {
-    if (begin == offset && size == length) return true;
+  for (uint32_t index = 0; const uint64_t size : PartSizesOf(object)) {
+    if (begin == offset && size == length) return index;
     begin += size;
+    ++index;
   }
-  return false;
+  return std::nullopt;
+}
+
+// `part`: the source's part that the range is, if any.
+absl::StatusOr<std::string> Md5OfRange(Call& call, const FoundSource& source,
+                                       const client::ByteRange& range,
+                                       std::optional<uint32_t> part) {
+  if (part.has_value()) {
+    ASSIGN_OR_RETURN(const std::string recorded,
+                     client::Versions(call.client).PartDigest(source.object, *part));
+    if (!recorded.empty()) return absl::BytesToHexString(recorded);
+  }
+  ASSIGN_OR_RETURN(const auto digests, HashRange(call, source, range, std::nullopt));
+  return digests.front().second;
 }
 
 // The ETag, first, and the checksums of a copy. Without `kind` it keeps the source's, if they apply.
@@ -163,10 +177,11 @@ absl::StatusOr<client::MetadataPairs> DigestsOfCopy(Call& call, const FoundSourc
     if (known.empty()) return HashRange(call, source, range, kind);
   }
   std::string etag = EtagOf(object);
-  if (!(whole && IsMd5Etag(etag)) && (length <= kHashedCopyBytesMax ||
-                                      (to_part && IsPartOf(object, range.offset_bytes, length)))) {
-    ASSIGN_OR_RETURN(const auto digests, HashRange(call, source, range, std::nullopt));
-    etag = digests.front().second;
+  // Copying an object along its parts must give its ETag again, which needs the MD5 of each.
+  const std::optional<uint32_t> part =
+      to_part ? FindPart(object, range.offset_bytes, length) : std::nullopt;
+  if (!(whole && IsMd5Etag(etag)) && (length <= kHashedCopyBytesMax || part.has_value())) {
+    ASSIGN_OR_RETURN(etag, Md5OfRange(call, source, range, part));
   } else if (!whole) {
     // The same for the same bytes, and in a form that no client takes for an MD5.
     const std::string identity = absl::StrCat(etag, " ", range.offset_bytes, " ", length);

@@ -325,6 +325,16 @@ std::string MultipartEtag(const std::vector<std::string>& etags) {
                       etags.size());
 }
 
+// For copies along the parts. Empty unless each part's ETag is its MD5.
+std::string PartMd5s(const ChosenParts& parts) {
+  std::string digests;
+  for (const v1::PartInfo* part : parts) {
+    if (!IsMd5Etag(EtagOf(*part))) return "";
+    digests += absl::HexStringToBytes(EtagOf(*part));
+  }
+  return digests;
+}
+
 // As it is stored and sent. Empty if a part has no checksum of this kind, or the type does not fit it.
 std::string ObjectChecksum(const ChosenParts& parts, ChecksumKind kind, absl::string_view type) {
   const bool full = type == kFullObject;
@@ -512,7 +522,8 @@ absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& 
   pin.ApplyTo(put);
   std::vector<uint64_t> ids;
   for (const v1::PartInfo* part : parts) ids.push_back(part->part_id());
-  const auto stored = call.client.uploads().Complete(call.key(), id, ids, put);
+  const auto stored = call.client.uploads().Complete(
+      call.key(), id, ids, put, IsEncrypted(upload.info) ? "" : PartMd5s(parts));
   const absl::Status& status = stored.status();
   if (ReasonOf(status) == v1::REASON_INVALID_ARGUMENT) {
     // A part may have been uploaded again since it was listed, perhaps with the same bytes.

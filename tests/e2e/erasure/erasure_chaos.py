@@ -34,6 +34,7 @@ class LargeWriter(Writer):
     KEYS = 16
     SIZES = (70_000, MIB - 1, MIB, MIB + 1, 2 * MIB + 4097, 3 * MIB, 4 * MIB + 1, 9 * MIB + 77)
     WEIGHTS = (50, 40, 6, 4)
+    COPY_WEIGHT = 30
     PAUSE_SECONDS = 0.5
 
 

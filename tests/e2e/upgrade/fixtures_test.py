@@ -25,6 +25,7 @@ import level8_records
 import level9_records
 import level12_records
 import level14_records
+import link_records
 import minio_records
 from cluster_case import FULL, full_only, poll_until
 from disk_case import garble
@@ -321,6 +322,9 @@ class FixturesTest(unittest.TestCase):
     def test_level14_origins(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, level14_records.SUPPLIED))
         level14_records.check(self, self.check("level14-origins"))
+
+    def test_level14_links(self) -> None:
+        link_records.check(self, self.check("level14-links"))
 
     def restore_bundles(self, backup: str) -> None:
         store = self.new_store()

@@ -20,6 +20,7 @@ import level8_records
 import level9_records
 import level12_records
 import level14_records
+import link_records
 import minio_records
 from cluster_case import poll_until
 from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, content_of,
@@ -349,6 +350,14 @@ def write_origins(store: FixtureStore, writer: Writer) -> None:
     level14_records.write(store, level14_records.NAMES[1])
 
 
+def write_links(store: FixtureStore, writer: Writer) -> None:
+    start_ballastd(store, writer)
+    writer.s3_records()
+    link_records.write(store, link_records.NAMES[0])
+    snapshot_by_restore(store)
+    link_records.write(store, link_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
@@ -356,7 +365,7 @@ def main():
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
              "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules,
              "bundles": write_bundles, "minio": write_minio, "switches": write_switches, "held": write_held,
-             "origins": write_origins}
+             "origins": write_origins, "links": write_links}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
@@ -365,7 +374,7 @@ def main():
     name = f"{arguments.release}-{arguments.kind}"
     if (FIXTURES / f"{name}.tar.xz").exists():
         parser.error(f"the fixture {name} exists; delete it first to replace it")
-    if arguments.kind in ("erasure", "labels", "index", "copies"):  # these depend on the sizes of their chunks
+    if arguments.kind in ("erasure", "labels", "index", "copies", "links"):  # these depend on the sizes of their chunks
         os.environ["BALLASTD_COMPRESSION"] = "off"
     os.environ["BALLAST_NO_BUCKET"] = "1"
     # Always below /tmp, because ballastd records the paths of its disks.
