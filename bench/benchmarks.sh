@@ -98,7 +98,7 @@ bench_data() {
 
 bench_erasure() {
   install_minio
-  install_packages <(printf '%s\n' 'openssl openssl' 'xfsprogs -') >&2
+  install_packages <(printf '%s\n' 'openssl openssl' 'xfsprogs -' 'rclone rclone') >&2
   build_unless_given ballast ballastd hard_disk_model reference_server
   if [ -n "${BALLAST_BIN:-}" ] && ! [[ -x "$BALLAST_BIN/hard_disk_model" && -x "$BALLAST_BIN/reference_server" ]]; then
     build_programs hard_disk_model reference_server

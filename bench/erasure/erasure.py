@@ -12,6 +12,7 @@ Layouts:
               runs without TLS, and as minio-tls with it, which includes the client's connections.
   hard-disks  One machine with six modelled hard disks under XFS. Each GET reads an object that is not cached.
               Needs root, FUSE and loop devices.
+  six-disk-copies, cluster-copies, hard-disk-copies  The same three, with the rows copy and rename.
 
 Rows:
   64MiB, 4MiB, 256KiB          PUT, GET and disk use, on 4, 8 and 32 connections. 256KiB needs cluster or hard-disks.
@@ -27,6 +28,8 @@ Rows:
             of 256 KiB, and with 100 times as many.
   rebuild-small  hard-disks, Ballast only: from a start with one emptied disk to full redundancy, with 5,000 objects
             of 100 KiB as copies and as bundles.
+  copy      An object of 512 MiB, by CopyObject and in the parts of `aws s3 cp`, ten at a time. Its files are cached.
+  rename    `rclone move` of a prefix with --renamed objects of 20 MiB.
 
 The store "limit" is reference_server, which does only the unavoidable work: HTTP without signatures, MD5, 4+2 coding,
 CRC32C, appending to one file on each disk, syncing, and TLS between machines. It keeps its metadata in memory, so it
@@ -61,6 +64,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=4,
                         help="of each measurement of PUTs, which also ends after 1 GiB; GETs take half as long")
     parser.add_argument("--objects", type=int, default=20, help="the smaller number for the row 'start'")
+    parser.add_argument("--renamed", type=int, default=100, help="the number of objects for the row 'rename'")
     parser.add_argument("--https", action="store_true", help="Ballast's client uses TLS too, as that of minio-tls does")
     parser.add_argument("--round-trip-ms", type=int, default=0, help="between the machines; a process relays packets")
     parser.add_argument("--ballastd-flags", default="", help="as --ballastd-flags='--a 1'")
@@ -69,17 +73,19 @@ def parse_arguments() -> argparse.Namespace:
     parser.set_defaults(separate_programs=False, start_seconds=TIMEOUT_SECONDS)
     arguments = parser.parse_args()
     if arguments.quick:
-        arguments.rounds, arguments.seconds, arguments.objects = 1, 0.3, 2
+        arguments.rounds, arguments.seconds, arguments.objects, arguments.renamed = 1, 0.3, 2, 2
     if min(arguments.rounds, arguments.seconds, arguments.objects) <= 0:
         parser.error("--rounds, --seconds and --objects must be positive")
+    if not 1 <= arguments.renamed <= 1000:
+        parser.error("--renamed must be 1 to 1000")
     if arguments.round_trip_ms < 0:
         parser.error("--round-trip-ms must not be negative")
     if {"degraded", "rebuild"} & set(arguments.rows) and not {"64MiB", "4MiB"} & set(arguments.rows):
         parser.error("the rows degraded and rebuild need the objects of the row 64MiB or 4MiB")
     if "ranges" in arguments.rows and "64MiB" not in arguments.rows:
         parser.error("the row ranges needs the objects of the row 64MiB")
-    if "hard-disks" in arguments.only and os.geteuid() != 0:
-        parser.error("hard-disks needs root; choose other layouts with --only")
+    if {"hard-disks", "hard-disk-copies"} & set(arguments.only) and os.geteuid() != 0:
+        parser.error("the hard disks need root; choose other layouts with --only")
     arguments.directory = arguments.directory.resolve()
     return arguments
 

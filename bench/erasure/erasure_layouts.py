@@ -12,6 +12,7 @@ import time
 from pathlib import Path
 from typing import Callable, Iterator
 
+from copies import COPIED_BYTES, COPIES, Copies, renames_per_second
 from erasure_load import LargeObjects, multipart_rate
 from erasure_stores import DISKS, STORES, CodedBallast, Reference
 from hard_disks import HardDisks
@@ -103,6 +104,24 @@ def put_and_get(store: Store, rows: list[str], report: Report) -> Stored:
     return stored
 
 
+def copy_objects(store: Store, rows: list[str], report: Report) -> None:
+    """The store is new, so that the disks hold only these objects."""
+    disks = [disk for machine in store.machines for disk in machine.disks]
+    warm_up(store)
+    if "copy" in rows:
+        with contextlib.ExitStack() as cleanup:
+            copies = Copies(store, cleanup)
+            wait_converted(store)
+            before = allocated_bytes(*disks)
+            report.add(store.name, "copy of 512 MiB, MiB/s", copies.whole_rate())
+            report.add(store.name, "copy of 512 MiB in parts of 8 MiB, MiB/s", copies.parts_rate())
+            report.add(store.name, "disk bytes per byte of these copies",
+                       (allocated_bytes(*disks) - before) / (2 * COPIES * COPIED_BYTES))
+    if "rename" in rows and store.tls is None:
+        report.add(store.name, "renaming objects of 20 MiB with rclone, objects/s",
+                   renames_per_second(store, store.arguments.renamed))
+
+
 def get_ranges(store: Store, objects: LargeObjects, report: Report) -> None:
     def measure(title: str, source: LargeObjects, length: int) -> None:
         report.add(store.name, f"GET a range of {title}, requests/s",
@@ -167,6 +186,14 @@ def six_disks(name: str, rows: list[str], arguments: argparse.Namespace, report:
             get_degraded(store, stored, report)
         if "rebuild" in rows:
             rebuild(store, report)
+
+
+def copies_on(hosts: str) -> Callable[[str, list[str], argparse.Namespace, Report], None]:
+    def measure(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
+        with (new_machines(arguments, hosts, DISKS // len(hosts)) as machines,
+              running(STORES[name](machines, arguments)) as store):
+            copy_objects(store, rows, report)
+    return measure
 
 
 def one_disk(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
@@ -250,6 +277,11 @@ def hard_disks(name: str, rows: list[str], arguments: argparse.Namespace, report
                 hard_disk_rebuild(store, disks, erasure, report)
 
 
+def hard_disk_copies(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
+    with on_hard_disks(name, arguments) as (store, _), running(store):
+        copy_objects(store, rows, report)
+
+
 @dataclasses.dataclass(frozen=True)
 class Layout:
     measure: Callable[[str, list[str], argparse.Namespace, Report], None]
@@ -266,4 +298,7 @@ LAYOUTS = {
                       ["64MiB", "4MiB", "256KiB", "64MiB-single", "ranges"]),
     "hard-disks": Layout(hard_disks, ["ballast", "minio", "limit"],
                          ["64MiB", "4MiB", "256KiB", "64MiB-single", "256KiB-single", "start", "rebuild-small"]),
+    "six-disk-copies": Layout(copies_on("a"), ["ballast", "minio"], ["copy", "rename"]),
+    "cluster-copies": Layout(copies_on("abc"), ["ballast", "minio"], ["copy", "rename"]),
+    "hard-disk-copies": Layout(hard_disk_copies, ["ballast", "minio"], ["copy", "rename"]),
 }
