@@ -106,7 +106,8 @@ void ChunkStore::LinkFiles(absl::Span<PendingLink> links) {
     *link.outcome = AddName(link);
     if (link.outcome->ok()) by_directory[layout_.ChunkFolder(link.wanted.handle)].push_back(&link);
   }
-  // The first sync commits the file system's journal, which leaves the others nothing to write.
+  // The first sync commits the file system's journal, which leaves the others nothing to write. The files need
+  // none: a journal records a name together with the count of names, and without one fsck corrects that count.
   const absl::Status announced = DiskError(markers_->Sync());
   for (const auto& [directory, named] : by_directory) {
     absl::Status synced = announced.ok() ? EnsureFolder(named.front()->wanted.handle) : announced;
@@ -148,7 +149,10 @@ void ChunkStore::CopyRecords(absl::Span<PendingLink> links) {
       *link.outcome = read(link.wanted, contents[next]);
       bytes += contents[next].size();
       if (!link.outcome->ok()) continue;
-      chunks.push_back({link.wanted.handle, contents[next], link.wanted.crc32c});
+      chunks.push_back({.handle = link.wanted.handle,
+                        .data = contents[next],
+                        .crc32c = link.wanted.crc32c,
+                        .rarely_read = true});
       outcomes.push_back(link.outcome);
     }
     const std::vector<absl::Status> written = WritePacked(chunks);
