@@ -141,7 +141,8 @@ absl::Status DraftWriter::Begin() {
   request.set_chunk_bytes(static_cast<uint32_t>(std::clamp<uint64_t>(mean_bytes, 1, chunk_bytes_)));
   if (!links_.empty()) request.set_chunk_bytes(LinkedChunkBytes());
   request.set_with_stripes(request.chunk_bytes() >= kCodedChunkBytesMin);
-  request.set_accepts_spare(part_.upload_id == 0 && metadata_.CountWrite());
+  // What a crash leaves under a spare is kept until it is purged. A batch of links would leave too much.
+  request.set_accepts_spare(part_.upload_id == 0 && links_.size() <= 1 && metadata_.CountWrite());
   const std::vector<std::string> avoid = health_.ToAvoid(RealClock().SteadyNow());
   request.mutable_avoid_server_ids()->Assign(avoid.begin(), avoid.end());
   const bool checks_space = size.value_or(0) >= kCheckedBytesMin && part_.upload_id == 0;

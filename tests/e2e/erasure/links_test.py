@@ -1,16 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Copies that link the files of their source."""
 
+import contextlib
 import hashlib
 import shutil
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
-from botocore.exceptions import ClientError
+import boto3
+from botocore.config import Config
+from botocore.exceptions import BotoCoreError, ClientError
 
 from chunk_replicas import replicas
 from cluster_case import full_only
-from disk_case import empty
+from disk_case import KEY, SECRET, empty
 from erasure_case import BUCKET, MIB, ErasureCase, content
 from hosts import enter_namespaces, run
 
@@ -179,6 +183,30 @@ class LinksTest(ErasureCase):
         self.copy("first", "second")
         self.assertEqual([len(fragment.disks) for fragment in self.fragments("second")], [1] * 6)
         self.assert_objects()
+
+    @full_only
+    def test_the_links_of_interrupted_copies_are_collected(self):
+        self.create_store(6)
+        self.ballast("settings", "--draft-expiry", "5s")
+        self.write("first", 4 * PART)
+        once = boto3.client("s3", "us-east-1", endpoint_url=self.url, aws_access_key_id=KEY,
+                            aws_secret_access_key=SECRET, config=Config(proxies={}, retries={"total_max_attempts": 1}))
+        self.addCleanup(once.close)
+
+        def copy(number):
+            with contextlib.suppress(BotoCoreError):
+                once.copy_object(Bucket=BUCKET, Key=f"copy{number}", CopySource=f"{BUCKET}/first")
+                self.objects[f"copy{number}"] = self.objects["first"]
+            if number == 8:
+                self.kill()
+        with ThreadPoolExecutor(6) as pool:
+            list(pool.map(copy, range(24)))
+        self.run_on(*self.disks)
+        self.assert_objects()
+        for entry in self.client.list_objects_v2(Bucket=BUCKET)["Contents"]:
+            self.assert_read(entry["Key"], self.objects["first"])
+            self.client.delete_object(Bucket=BUCKET, Key=entry["Key"])
+        self.await_names(0)
 
     def create_small_store(self):
         """Each disk has room for about 150 MiB of chunks."""
