@@ -109,6 +109,13 @@ class Machine:
         """The JSON that a subcommand of `ballast` prints."""
         return json.loads(self.output("ballast", "--json", *arguments))
 
+    def status(self) -> Any:
+        """The status, which `ballast` also prints when it fails because a group has no leader."""
+        done = self.run("ballast", "--json", "status")
+        if not done.stdout:
+            raise ClusterError(f"{self.name}: ballast status exited with {done.returncode}: {done.stderr[-2000:]}")
+        return json.loads(done.stdout)
+
     def spawn(self, name: str, *words: Word, user: int | None = None, env: dict[str, str] | None = None) -> None:
         """Starts a server. NAME.out gets its standard output, and NAME.log the standard error of all its runs."""
         if name in self.processes and self.processes[name].poll() is None:

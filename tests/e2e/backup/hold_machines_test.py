@@ -47,7 +47,7 @@ class HoldTest(MachinesCase):
         archive = self.scratch / "b.tar"
         b.output("ballast", "hold", "--this-machine", "--accept-status", "1", "--",
                  "tar", "-cSf", archive, "-C", b.disks[0], ".")
-        cluster_id = a.query("status")["cluster_id"]
+        cluster_id = a.status()["cluster_id"]
         a.kill()
         b.kill()
         machines_case.wipe(b)

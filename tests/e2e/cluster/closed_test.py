@@ -149,7 +149,7 @@ class ClosedTest(MachinesCase):
         a, b, c, d = (self.machine(name) for name in "abcd")
         start_separate_programs([a, b, c])
         self.assert_closed([b], c, {"rpc": 3, "unix": 1}, a.disks[0] / "shardctl/security/ca.pem")
-        d.output("chunkserver", "format", "--folder", "chunks", "--cluster-id", a.query("status")["cluster_id"])
+        d.output("chunkserver", "format", "--folder", "chunks", "--cluster-id", a.status()["cluster_id"])
         refused = d.run("chunkserver", "run", "--folder", "chunks", "--shardctl", a.address,
                         "--listen", f"{d.host}:7600")
         self.assertEqual(refused.returncode, 2)

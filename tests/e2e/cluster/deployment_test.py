@@ -73,7 +73,7 @@ class ComposeTest(MachinesCase):
     def test_3_the_wiped_first_peer_founds_no_new_cluster_and_rejoins_only_with_the_secret(self):
         nodes = self.named(self.SERVICES)
         first = nodes[0]
-        cluster_id, old_id = first.query("status")["cluster_id"], first.nodes()[first.name]["id"]
+        cluster_id, old_id = first.status()["cluster_id"], first.nodes()[first.name]["id"]
         self.kill(first)
         wipe(first)
         self.up(first, BALLAST_CLUSTER_SECRET="the secret of another cluster")
@@ -85,7 +85,7 @@ class ComposeTest(MachinesCase):
         self.up(first)
         self.wait_healthy(first)
         self.load.add(first)
-        self.assertEqual(first.query("status")["cluster_id"], cluster_id)
+        self.assertEqual(first.status()["cluster_id"], cluster_id)
         self.assertNotEqual(self.wait_for_voters(nodes)[first.name]["id"], old_id)
         self.wait_for_redundancy(first)
         self.load.verify(first)

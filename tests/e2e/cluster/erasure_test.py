@@ -43,7 +43,7 @@ class ErasureCase(MachinesCase):
         self.wait_for(f"new objects get {layout}", lambda: machine.query("protection")["rules"][0],
                       lambda rule: rule["layout"] == layout)
         self.wait_for(f"the objects have {layout}", lambda: self.layouts(machine), lambda seen: seen <= {layout})
-        return self.wait_for(headline, lambda: machine.query("status"), lambda status: (
+        return self.wait_for(headline, lambda: machine.status(), lambda status: (
             status["redundancy"]["headline"], status["redundancy"]["degraded"]) == (headline, False))
 
 
@@ -83,7 +83,7 @@ class PeersTest(ErasureCase):
         follower = c if a.leader() == b.name else b
         for victim in scaled((follower,), (b, c)):
             self.kill(victim)
-            seen = self.wait_for("a status", lambda: a.query("status")["redundancy"], lambda seen: seen["known"])
+            seen = self.wait_for("a status", lambda: a.status()["redundancy"], lambda seen: seen["known"])
             self.assertEqual(seen["disk_losses"], 0, seen["summary"])
             self.launch(victim)
             self.settle(a, "4+2", self.HEADLINE)
@@ -110,9 +110,9 @@ class PeersTest(ErasureCase):
         for key in keys:
             s3.put_object(Bucket="cache", Key=key, Body=random.Random(key).randbytes(20_000))
         self.kill(c)
-        self.wait_for("its disks are dead", lambda: a.query("status"), lambda status: status["redundancy"]["known"] and
+        self.wait_for("its disks are dead", lambda: a.status(), lambda status: status["redundancy"]["known"] and
                       sum(server.get("liveness") == "dead" for server in a.query("disk", "list")) == 2)
-        lost = int(a.query("status")["redundancy"]["objects_unavailable"])
+        lost = int(a.status()["redundancy"]["objects_unavailable"])
         self.assert_one_line(a.run("ballast", "machine", "remove", c.name), f"parts of {lost} objects")
         self.assert_one_line(a.run("ballast", "machine", "remove", b.name, "--force"), "is needed while")
         self.launch(c)

@@ -123,7 +123,7 @@ class MasterGroupsTest(MachinesCase):
         self.assertLessEqual(kinds, {"form", "split", "replace"})
         one, two = self.wait_for_groups(2)
         self.assertEqual(set(one) | set(two), set(self.machines.values()))
-        report = self.machines["m0"].query("status")["master_groups"]
+        report = self.machines["m0"].status()["master_groups"]
         self.assertEqual([group["shards"] for group in report["groups"]], [128, 128])
         self.assertEqual({node["master_group"] for name, node in two[0].nodes().items()
                           if self.machines[name] in two}, {report["groups"][1]["id"]})
@@ -133,7 +133,7 @@ class MasterGroupsTest(MachinesCase):
         self.assert_versions(two[0])
         self.load.verify(two[0])
         self.check_features(two[0])
-        self.wait_for("it survives the loss of two machines", lambda: two[0].query("status")["redundancy"],
+        self.wait_for("it survives the loss of two machines", lambda: two[0].status()["redundancy"],
                       lambda redundancy: redundancy["machine_losses"] == 2)
 
     def test_3_a_member_of_the_second_group_repairs_its_snapshot_and_its_log(self):
@@ -165,7 +165,7 @@ class MasterGroupsTest(MachinesCase):
     def test_5_the_controllers_and_both_groups_are_recovered(self):
         one, two = self.wait_for_groups(2)
         self.wait_for_redundancy(one[0])
-        status = one[0].query("status")
+        status = one[0].status()
         nodes = one[0].nodes()
         for group in (one, two):  # the controllers first
             group.sort(key=lambda machine: nodes[machine.name]["controller"] not in ("leader", "voter"))

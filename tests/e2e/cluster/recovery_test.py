@@ -18,7 +18,7 @@ class RecoveryTest(MachinesCase):
 
     def test_1_two_machines_survive_the_loss_of_the_second_and_status_says_so(self):
         a = self.found("a", "--erasure", "auto")  # so that one machine of three has all data
-        type(self).cluster_id = a.query("status")["cluster_id"]
+        type(self).cluster_id = a.status()["cluster_id"]
         b = self.join("b", a)
         nodes = self.wait_for_voters([a, b])
         self.assertEqual((nodes["a"]["master"], nodes["b"]["master"]), ("leader", "learner"))
@@ -51,7 +51,7 @@ class RecoveryTest(MachinesCase):
         # A learner is updated asynchronously, so only what has reached it can survive.
         self.load.finish()
         self.wait_for_redundancy(a)
-        self.wait_for("b has the whole log", lambda: a.query("status")["members"],
+        self.wait_for("b has the whole log", lambda: a.status()["members"],
                       lambda members: len({member["durable_index"] for member in members}) == 1)
         a.kill()
         status = b.run("ballast", "status", "--timeout=10m").stdout  # it does not wait for a leader
@@ -107,7 +107,7 @@ class FailedStartTest(MachinesCase):
 
     def test_sessions_end_although_the_start_that_recovers_dies(self):
         a = self.found("a")
-        cluster_id = a.query("status")["cluster_id"]
+        cluster_id = a.status()["cluster_id"]
         b = self.join("b", a)
         self.wait_for_voters([a, b])
         self.load.finish()

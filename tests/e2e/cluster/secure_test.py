@@ -57,7 +57,7 @@ class SeparateProgramsTest(MachinesCase):
     def test_1b_no_key_is_used_before_a_majority_of_the_controllers_has_it(self):
         a = self.machines["a"]
         leader = self.wait_for("a controller leads", lambda: [
-            one["address"] for one in a.query("status")["controllers"] if one.get("is_leader")])
+            one["address"] for one in a.status()["controllers"] if one.get("is_leader")])
         obstacles = [machine.disks[0] / "shardctl/security" for machine in self.named("abc")
                      if machine.address != leader[0]]
         for path in obstacles:
@@ -98,7 +98,7 @@ class SeparateProgramsTest(MachinesCase):
     def test_4_a_chunk_server_is_added_with_credentials(self):
         a, d = self.machines["a"], self.machine("d")
         a.output("ballast", "credentials", "--role", "node", "--out", d.home / "credentials")
-        d.output("chunkserver", "format", "--folder", d.disks[0], "--cluster-id", a.query("status")["cluster_id"])
+        d.output("chunkserver", "format", "--folder", d.disks[0], "--cluster-id", a.status()["cluster_id"])
         d.spawn("chunkserver", "chunkserver", "run", "--folder", d.disks[0], "--shardctl", a.address,
                 "--listen", f"{d.host}:7600", "--credentials", d.home / "credentials")
         self.wait_for("four chunk servers are alive", lambda: a.query("disk", "list"),

@@ -79,7 +79,7 @@ class MachinesTest(MachinesCase):
         for bucket in "versioned", "plain", "removed", *views:
             self.assertTrue(self.contents(s3, bucket) == CONTENTS, bucket)
         self.assertEqual(self.contents(s3, "versioned--snap-later"), later)
-        self.assertEqual([one["count"] for one in survivor.query("status")["snapshots"]], [2])
+        self.assertEqual([one["count"] for one in survivor.status()["snapshots"]], [2])
 
 
 if __name__ == "__main__":
