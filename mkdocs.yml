@@ -34,6 +34,7 @@ nav:
       - s3/applications.md
       - s3/buckets.md
       - s3/versioning.md
+      - s3/forks.md
       - s3/access.md
       - s3/sso.md
       - s3/encryption.md
@@ -84,6 +85,7 @@ nav:
       - design/repair.md
       - design/shard_migration.md
       - design/erasure.md
+      - design/forks.md
       - design/replication.md
       - design/invariants.md
       - design/formats.md

@@ -24,7 +24,7 @@ if(BALLAST_GRPC)
   ballast_library(catalog
     SOURCES
       buckets/bucket_record.cc buckets/buckets.cc buckets/deleted_buckets.cc buckets/expiry_clock.cc
-      buckets/quotas.cc buckets/replication_store.cc buckets/stored_access.cc buckets/views.cc
+      buckets/forks.cc buckets/quotas.cc buckets/replication_store.cc buckets/stored_access.cc buckets/views.cc
       config/destinations.cc config/origins.cc config/overload.cc config/standby_role.cc config/stored_config.cc
       config/webhooks.cc
       keys/auto_encryption.cc keys/key_files.cc keys/key_ring_store.cc keys/missing_keys.cc

@@ -14,7 +14,8 @@ ballast_library(client_logic
     master/metadata_sessions.cc master/retry_loop.cc master/routing_cache.cc master/shardctl_source.cc
     master/writer_scope.cc
     object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc object/chunk_reader_decoding.cc
-    object/draft_writer.cc object/draft_writer_encoding.cc object/draft_writer_links.cc object/object_lister.cc
+    object/draft_writer.cc object/draft_writer_encoding.cc object/draft_writer_links.cc object/forks.cc
+    object/object_lister.cc
     object/object_reader.cc object/object_source.cc object/object_writer.cc object/read_ahead.cc object/replica_counts.cc
     object/space_wait.cc object/transfer_memory.cc object/uploads.cc object/versions.cc object/write_guard.cc
     pool/pool_ring.cc

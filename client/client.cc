@@ -10,6 +10,7 @@
 #include "client/admin/disk_states.h"
 #include "client/admin/member_status.h"
 #include "client/client_state.h"
+#include "client/object/forks.h"
 #include "client/object/object_lister.h"
 #include "client/object/object_reader.h"
 #include "common/base/crc.h"
@@ -200,8 +201,7 @@ absl::Status Client::UpdateMetadata(const std::string& key, const MetadataUpdate
                                             update.remove_prefixes.end());
   AddMetadata(update.metadata, request);
   request.set_touch(update.touch);
-  return state_->metadata
-      .Mutate<v1::UpdateMetadataResponse>(std::move(request), CallControl{update.cancel, {}})
+  return ChangeInPlace<v1::UpdateMetadataResponse>(*this, std::move(request), update.cancel)
       .status();
 }
 

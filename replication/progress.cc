@@ -120,6 +120,11 @@ absl::StatusOr<BoundTargets> FindTargets(client::Client& client, const TargetSel
     FollowStoreRules(found.store_rules, bucket.name, *replication);
     for (ReplicationTarget& target : replication->targets) {
       if (!selection.Selects(target)) continue;
+      if (!bucket.fork.empty()) {
+        target.rules.clear();
+        found.warnings.push_back(absl::StrCat("the fork '", bucket.name, "' is not replicated to '",
+                                              target.destination, "' until it is detached"));
+      }
       found.targets.push_back({bucket, std::move(target)});
       WarnOfIneffectiveRules(found.targets.back(), found.warnings);
     }

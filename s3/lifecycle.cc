@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/deleted_buckets.h"
 #include "catalog/buckets/expiry_clock.h"
+#include "catalog/buckets/forks.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/objects/expiry_planner.h"
 #include "catalog/protocol/errors.h"
@@ -45,7 +46,9 @@ absl::StatusOr<uint64_t> CheckSameRules(const Bucket& swept, const absl::StatusO
   return now->write_epoch;
 }
 
-bool NeedsSweep(const Bucket& bucket) { return bucket.rules_pending || !bucket.lifecycle.empty(); }
+bool NeedsSweep(const Bucket& bucket) {
+  return bucket.rules_pending || !bucket.lifecycle.empty() || !bucket.snapshots.empty();
+}
 
 bool IsSuperseded(const absl::Status& status) {
   const std::string code = ErrorOf(status).name;
@@ -251,6 +254,7 @@ absl::Status Lifecycle::SweepBuckets(const std::vector<Bucket>& buckets, const R
     job_.NoteProgress();
     const std::string subject = "bucket " + bucket.name;
     if (bucket.rules_pending) check(buckets_.SettleRules(bucket.name).status(), subject);
+    check(RemoveAbandonedSnapshots(buckets_, bucket, absl::ToUnixMillis(round.now)), subject);
     if (bucket.lifecycle.empty() || (round.watched && swept_.contains(bucket.name))) continue;
     const absl::StatusOr<Bucket> current = buckets_.FindCurrent(bucket.name);
     if (!current.ok()) {

@@ -137,7 +137,7 @@ std::vector<Operation> BuiltOperations() {
        list + Parameters{&kMaxUploads, &kKeyMarker, &kUploadMarker}},
 
       {"CreateBucket", "PUT", kBucket, "", "s3:CreateBucket", CreateBucket,
-       acl + Parameters{&kOwnership, &kBucketNamespace, &kBucketLock}, kDocument},
+       acl + Parameters{&kOwnership, &kBucketNamespace, &kBucketLock, &kForkSource, &kForkSnapshot}, kDocument},
       {"DeleteBucket", "DELETE", kBucket, "", "s3:DeleteBucket", DeleteBucket},
       {"HeadBucket", "HEAD", kBucket, "", "s3:ListBucket", HeadBucket},
       {"GetBucketLocation", "GET", kBucket, "location", "s3:GetBucketLocation", GetBucketLocation},

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "admin/methods/buckets/forks.h"
 #include "admin/methods/buckets/snapshots.h"
 #include "admin/methods/cluster/rotation.h"
 #include "client/master/writer_scope.h"
@@ -88,6 +89,7 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
       add(*handlers);
     AddBucketOperationMethods(*handlers);
     AddSnapshotMethods(*handlers);
+    AddForkMethods(*handlers);
     AddLdapMethods(*handlers);
     AddUndoMethods(*handlers);
     AddSwitchMethods(*handlers);

@@ -79,6 +79,7 @@ struct Bucket {
   uint64_t bytes_per_second = 0;
   // Stored: "on", "off" or "default"; empty if it never was set. Needs ChangeRules.
   std::string compression = "";
+  std::string fork = "";  // stored: JSON, see forks.h; empty: it is none
 
   RateLimits limits() const { return {requests_per_second, bytes_per_second}; }
 };

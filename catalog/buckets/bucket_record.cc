@@ -34,6 +34,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/memory_budget.h"
 #include "common/env/semaphore.h"
+#include "common/types/objects/forks.h"
 #include "common/types/objects/key.h"
 
 namespace ballast::s3 {
@@ -85,6 +86,11 @@ std::string EncodeBucket(const Bucket& bucket) {
     record.erase("bytes_per_second");
   }
   if (bucket.compression.empty()) record.erase("compression");
+  if (bucket.fork.empty()) {
+    record.erase("fork");
+  } else {
+    client::RequireLevel(record, kForksLevel);  // an older endpoint would send its rules without it
+  }
   return client::RecordText(record);
 }
 

@@ -8,6 +8,7 @@
 #include "catalog/buckets/bucket_record.h"
 #include "catalog/buckets/deleted_buckets.h"
 #include "catalog/buckets/expiry_clock.h"
+#include "catalog/buckets/forks.h"
 #include "catalog/buckets/replication_store.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/buckets/views.h"
@@ -241,7 +242,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
           "names of the forms BUCKET--at-TIME and BUCKET--snap-NAME are reserved for views");
     }
     // A user must not gain, nor a view hide, the objects that gRPC clients have stored under this name.
-    const bool adopts = fresh.owner.empty() && fresh.view.empty();
+    const bool adopts = fresh.owner.empty() && fresh.view.empty() && fresh.fork.empty();
     if (const absl::Status empty = adopts ? absl::OkStatus() : CheckEmpty(fresh.name);
         !empty.ok()) {
       return ErrorOf(empty).name == kBucketNotEmpty.name
@@ -265,7 +266,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
   return Contended();
 }
 
-absl::Status Buckets::CheckEmpty(const std::string& name) {
+absl::Status Buckets::CheckEmpty(const std::string& name, absl::string_view advice) {
   client::ListOptions list;
   list.prefix = name + "/";
   list.limit = 1;
@@ -275,13 +276,20 @@ absl::Status Buckets::CheckEmpty(const std::string& name) {
              : MakeError(kBucketNotEmpty,
                          absl::StrCat("the bucket still has objects, versions or delete markers; "
                                       "delete them first ('ballast bucket usage ",
-                                      name, "' counts them)"));
+                                      name, "' counts them)", advice));
 }
 
 absl::Status Buckets::Delete(const std::string& name) {
   for (int i = 0; i < kTriesMax; ++i) {
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
     RETURN_IF_ERROR(CheckNoSnapshots(bucket, "it cannot be deleted"));
+    if (!bucket.fork.empty()) {
+      // An empty fork has lost all that it inherited, and no write can bring that back.
+      RETURN_IF_ERROR(SettleRules(name).status());
+      RETURN_IF_ERROR(CheckEmpty(name, "; or run 'ballast bucket remove " + name + " --force'"));
+      RETURN_IF_ERROR(EndFork(*this, bucket));
+      continue;
+    }
     RETURN_IF_ERROR(CheckEmpty(name));
     RETURN_IF_ERROR(CheckDelivered(client_, bucket));
     if (bucket.state == Bucket::State::kOpen) {
@@ -398,6 +406,7 @@ absl::Status Buckets::ChangeRules(const std::string& name,
     RETURN_IF_ERROR(ApplyAutoEncryption(client_, bucket));
     if (bucket.versioning != kVersioningEnabled) {
       RETURN_IF_ERROR(CheckNoSnapshots(bucket, "versioning cannot be suspended"));
+      RETURN_IF_ERROR(CheckNoFork(bucket, "versioning cannot be suspended"));
     }
     bucket.state = Bucket::State::kOpen;
     bucket.rules_pending = true;
@@ -420,6 +429,11 @@ absl::Status Buckets::SendRules(const Bucket& bucket) {
     ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_replication(), ShardTargetsOf(replication));
   }
   RETURN_IF_ERROR(AddSnapshotRules(bucket, *request.mutable_rules()));
+  ASSIGN_OR_RETURN(const std::optional<Fork> fork, ForkOf(bucket));
+  if (fork.has_value() && !fork->ending) {
+    request.mutable_rules()->mutable_fork()->set_parent(fork->of.bucket);
+    request.mutable_rules()->mutable_fork()->set_snapshot_id(fork->snapshot_id);
+  }
   if (!bucket.undo.empty()) {
     ASSIGN_OR_RETURN(const UndoWindow window, UndoWindowOf(bucket));
     v1::UndoWindow& undo = *request.mutable_rules()->mutable_undo();
@@ -457,6 +471,11 @@ absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
       const absl::Status status = SendRules(bucket);
       if (ReasonOf(status) == v1::REASON_STALE_WRITE_EPOCH) continue;
       RETURN_IF_ERROR(status);
+      ASSIGN_OR_RETURN(const std::optional<Fork> fork, ForkOf(bucket));
+      if (fork.has_value() && fork->ending) {
+        RETURN_IF_ERROR(CleanUpFork(client_, *this, name, *fork));
+        bucket.fork.clear();
+      }
       bucket.rules_pending = false;
     }
     bucket.state = Bucket::State::kOpen;

@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "catalog/buckets/forks.h"
 #include "catalog/documents/object_lock.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/records/records.h"
@@ -63,7 +64,8 @@ bool IsUnexplained(const absl::Status& status) {
 
 absl::Status ApplyRulesToBucket(client::Client& client, Buckets& buckets,
                                 const std::vector<StoreRule>& rules, Bucket& bucket) {
-  if (!bucket.view.empty() || bucket.state != Bucket::State::kOpen) return absl::OkStatus();
+  if (!bucket.view.empty() || !bucket.fork.empty() || bucket.state != Bucket::State::kOpen)
+    return absl::OkStatus();
   ASSIGN_OR_RETURN(const Replication stored, ParseReplication(bucket.replication));
   Replication wanted = stored;
   FollowStoreRules(rules, bucket.name, wanted);
@@ -112,6 +114,7 @@ absl::StatusOr<Replication> PlanReplication(const Bucket& bucket, const Replicat
   }
   ASSIGN_OR_RETURN(Replication replication, ParseReplication(bucket.replication));
   RETURN_IF_ERROR(change(bucket, replication));
+  if (replication.HasRules()) RETURN_IF_ERROR(CheckNoFork(bucket, "it cannot be replicated"));
   if (replication.HasRules() && bucket.versioning == kVersioningSuspended) {
     return MakeError(kInvalidBucketState,
                      "a bucket with suspended versioning cannot be replicated; " +
@@ -156,7 +159,7 @@ absl::Status EnforceStoreRules(client::Client& client, Buckets& buckets) {
 
 absl::Status AddStoreTargets(client::Client& client, Bucket& fresh) {
   fresh.replication.clear();
-  if (!fresh.view.empty()) return absl::OkStatus();
+  if (!fresh.view.empty() || !fresh.fork.empty()) return absl::OkStatus();
   auto loaded = LoadStoreRules(client);
   // EnforceStoreRules adds the targets once the rules can be read.
   if (client::IsUnreadableRecord(loaded.status())) return absl::OkStatus();

@@ -2,6 +2,7 @@
 #include "catalog/buckets/views.h"
 
 #include <cstddef>
+#include <cstring>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "absl/time/civil_time.h"
 #include "absl/time/time.h"
 #include "catalog/buckets/bucket.h"
+#include "catalog/buckets/forks.h"
 #include "catalog/documents/object_lock.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/records/records.h"
@@ -21,6 +23,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
+#include "common/security/crypto.h"
 #include "common/types/objects/history.h"
 
 namespace ballast::s3 {
@@ -42,24 +45,6 @@ absl::Status ShowsNothing(const View& view, absl::string_view why) {
       "BucketName", view.name);
 }
 
-// Binds a view that is known by its name alone to the bucket as it is now.
-absl::Status Bind(View& view, const Bucket& bucket) {
-  if (bucket.versioning.empty()) {
-    return MakeError(kInvalidBucketState, absl::StrCat("the bucket '", bucket.name,
-                                                       "' is not versioned, so it has no views"));
-  }
-  if (view.of.at_unix_ms > WallUnixMs()) {
-    return MakeError(kInvalidBucketName,
-                     absl::StrCat("the time of the view is in the future; it is now ",
-                                  CompactTime(WallUnixMs())));
-  }
-  view.bucket_created_unix_ms = bucket.created_unix_ms;
-  if (view.of.snapshot.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const Snapshot snapshot, FindSnapshot(bucket, view.of.snapshot));
-  view.snapshot_id = snapshot.id;
-  return absl::OkStatus();
-}
-
 absl::StatusOr<Bucket> FindSource(Buckets& buckets, const View& view, Freshness freshness) {
   return freshness == Freshness::kRecent ? buckets.Find(view.of.bucket)
                                          : buckets.FindCurrent(view.of.bucket);
@@ -77,7 +62,7 @@ absl::StatusOr<Bucket> OpenView(Buckets& buckets, View view, Freshness freshness
     ASSIGN_OR_RETURN(bucket, buckets.SettleRules(view.of.bucket));
   }
   if (!view.listed) {
-    const absl::Status bound = Bind(view, bucket);
+    const absl::Status bound = BindView(view, bucket);
     RETURN_IF_ERROR(absl::IsNotFound(bound) ? ShowsNothing(view, bound.message()) : bound);
   } else if (!IsViewOf(view, bucket)) {
     return ShowsNothing(view, "its bucket or snapshot has been removed");
@@ -86,6 +71,23 @@ absl::StatusOr<Bucket> OpenView(Buckets& buckets, View view, Freshness freshness
 }
 
 }  // namespace
+
+absl::Status BindView(View& view, const Bucket& bucket) {
+  RETURN_IF_ERROR(CheckNoFork(bucket, "it has no views"));
+  if (bucket.versioning.empty()) {
+    return MakeError(kInvalidBucketState, absl::StrCat("the bucket '", bucket.name,
+                                                       "' is not versioned, so it has no views"));
+  }
+  if (view.of.at_unix_ms > WallUnixMs()) {
+    return MakeError(kInvalidBucketName, absl::StrCat("the time is in the future; it is now ",
+                                                      CompactTime(WallUnixMs())));
+  }
+  view.bucket_created_unix_ms = bucket.created_unix_ms;
+  if (view.of.snapshot.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const Snapshot snapshot, FindSnapshot(bucket, view.of.snapshot));
+  view.snapshot_id = snapshot.id;
+  return absl::OkStatus();
+}
 
 absl::StatusOr<View> ViewOfRecord(const Bucket& record) {
   nlohmann::json stored = nlohmann::json::parse(record.view, nullptr, /*allow_exceptions=*/false);
@@ -124,6 +126,11 @@ absl::StatusOr<Bucket> FindReadable(Buckets& buckets, const std::string& name,
   }
   absl::StatusOr<Bucket> record =
       parsed.has_value() ? Bucket() : buckets.FindRecord(name, freshness);
+  // Until its shards have their rules, a new fork would look empty.
+  if (record.ok() && record->rules_pending && !record->fork.empty()) {
+    ASSIGN_OR_RETURN(const std::optional<Fork> fork, ForkOf(*record));
+    if (!fork->ending) return buckets.SettleRules(name);
+  }
   if (!record.ok() || (!parsed.has_value() && record->view.empty())) return record;
 
   // Parsing the records again would cost as much as the rest of a small read.
@@ -191,7 +198,7 @@ absl::StatusOr<View> AddView(Buckets& buckets, const std::string& name, const Vi
   RETURN_IF_ERROR(CheckBucketName(name));
   ASSIGN_OR_RETURN(const Bucket bucket, buckets.SettleRules(of.bucket));
   View view{.name = name, .of = of, .listed = true, .created_unix_ms = WallUnixMs()};
-  RETURN_IF_ERROR(Bind(view, bucket));
+  RETURN_IF_ERROR(BindView(view, bucket));
   Bucket record;
   record.name = name;
   record.created_unix_ms = view.created_unix_ms;
@@ -261,6 +268,11 @@ std::string SnapshotViewName(absl::string_view bucket, absl::string_view snapsho
   return absl::StrCat(bucket, "--snap-", snapshot);
 }
 
+std::string TimeViewName(absl::string_view bucket, uint64_t unix_ms) {
+  return absl::StrCat(bucket, "--at-", absl::StripSuffix(CompactTime(unix_ms), "z"),
+                      absl::Dec(unix_ms % 1000, absl::kZeroPad3), "z");
+}
+
 std::string CompactTime(uint64_t unix_ms) {
   return absl::FormatTime("%Y%m%dt%H%M%Sz", absl::FromUnixMillis(static_cast<int64_t>(unix_ms)),
                           absl::UTCTimeZone());
@@ -282,11 +294,21 @@ void StoreSnapshots(const std::vector<Snapshot>& snapshots, Bucket& bucket) {
     list.push_back({{"id", snapshot.id},
                     {"name", snapshot.name},
                     {"created_unix_ms", snapshot.created_unix_ms}});
+    if (snapshot.fork.empty()) continue;
+    list.back().update({{"fork", snapshot.fork},
+                        {"like_id", snapshot.like_id},
+                        {"at_unix_ms", snapshot.at_unix_ms}});
   }
   bucket.snapshots = list.dump();
 }
 
 }  // namespace
+
+uint64_t NewSnapshotId() {
+  uint64_t id = 0;
+  while (id == 0) std::memcpy(&id, security::RandomBytes(sizeof id).data(), sizeof id);
+  return id;
+}
 
 absl::StatusOr<std::vector<Snapshot>> SnapshotsOf(const Bucket& bucket) {
   std::vector<Snapshot> snapshots;
@@ -305,6 +327,14 @@ absl::StatusOr<std::vector<Snapshot>> SnapshotsOf(const Bucket& bucket) {
     }
     snapshots.push_back(
         {.id = entry["id"], .name = entry["name"], .created_unix_ms = entry["created_unix_ms"]});
+    if (!entry.contains("fork")) continue;
+    if (!entry["fork"].is_string() || !entry["like_id"].is_number_unsigned() ||
+        !entry["at_unix_ms"].is_number_unsigned()) {
+      return damaged();
+    }
+    snapshots.back().fork = entry["fork"];
+    snapshots.back().like_id = entry["like_id"];
+    snapshots.back().at_unix_ms = entry["at_unix_ms"];
   }
   return snapshots;
 }
@@ -320,6 +350,7 @@ absl::StatusOr<Snapshot> FindSnapshot(const Bucket& bucket, absl::string_view na
 
 absl::Status AddSnapshot(Bucket& bucket, const Snapshot& snapshot) {
   RETURN_IF_ERROR(CheckSnapshotName(snapshot.name));
+  RETURN_IF_ERROR(CheckNoFork(bucket, "it has no snapshots"));
   if (bucket.versioning != kVersioningEnabled) {
     return absl::FailedPreconditionError("a snapshot requires versioning; " +
                                          VersioningAdvice(bucket.name));
@@ -331,8 +362,8 @@ absl::Status AddSnapshot(Bucket& bucket, const Snapshot& snapshot) {
                                                  "' already has a snapshot '", snapshot.name, "'"));
   }
   if (snapshots.size() >= kSnapshotsMax) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("a bucket has at most ", kSnapshotsMax, " snapshots; remove one first"));
+    return absl::FailedPreconditionError(absl::StrCat("a bucket has at most ", kSnapshotsMax,
+                                                      " snapshots and forks; remove one first"));
   }
   snapshots.push_back(snapshot);
   StoreSnapshots(snapshots, bucket);
@@ -350,6 +381,12 @@ absl::StatusOr<Snapshot> RemoveSnapshot(Bucket& bucket, absl::string_view name) 
 absl::Status CheckNoSnapshots(const Bucket& bucket, absl::string_view refused) {
   ASSIGN_OR_RETURN(const std::vector<Snapshot> snapshots, SnapshotsOf(bucket));
   if (snapshots.empty()) return absl::OkStatus();
+  for (const Snapshot& snapshot : snapshots) {
+    if (snapshot.fork.empty()) continue;
+    return MakeError(kInvalidBucketState,
+                     absl::StrCat("the bucket has the fork '", snapshot.fork, "', so ", refused,
+                                  "; remove or detach the fork first"));
+  }
   return MakeError(
       kInvalidBucketState,
       absl::StrCat(
@@ -366,6 +403,9 @@ absl::Status AddSnapshotRules(const Bucket& bucket, v1::BucketRules& rules) {
     v1::Snapshots::Snapshot& rule = *list.add_snapshots();
     rule.set_id(snapshot.id);
     rule.set_name(snapshot.name);
+    rule.set_fork(snapshot.fork);
+    rule.set_like_id(snapshot.like_id);
+    rule.set_unix_ms(snapshot.at_unix_ms);
   }
   return absl::OkStatus();
 }

@@ -20,12 +20,15 @@ struct ViewName {
   std::string bucket;
   std::string snapshot = "";  // empty: the view is of a time
   uint64_t at_unix_ms = 0;
+
+  bool operator==(const ViewName&) const = default;
 };
 
 // BUCKET--snap-NAME, or BUCKET--at-20261229t080000z with optionally three more digits before the z. Such a name may be
 // longer than that of a bucket.
 std::optional<ViewName> ParseViewName(absl::string_view name);
 std::string SnapshotViewName(absl::string_view bucket, absl::string_view snapshot);
+std::string TimeViewName(absl::string_view bucket, uint64_t unix_ms);
 
 // "20261229t080000z".
 std::string CompactTime(uint64_t unix_ms);
@@ -62,6 +65,10 @@ absl::StatusOr<View> ViewOfRecord(const Bucket& record);
 // Whether `bucket` is the one that a listed view was made of, and still has its snapshot.
 bool IsViewOf(const View& view, const Bucket& bucket);
 
+// Binds a view that is known by its name alone to the bucket as it is now. Errors: as FindReadable,
+// and NOT_FOUND for the snapshot.
+absl::Status BindView(View& view, const Bucket& bucket);
+
 // The bucket that a read of this name uses: the bucket itself, or for a view its source with Bucket::through set.
 // Errors: those of Buckets::Find, InvalidBucketName for a future time, and InvalidBucketState for a source that
 // never was versioned.
@@ -86,7 +93,13 @@ struct Snapshot {
   uint64_t id = 0;  // as in AsOf
   std::string name;
   uint64_t created_unix_ms = 0;
+  // As in Snapshots of versions.proto.
+  std::string fork = "";
+  uint64_t like_id = 0;
+  uint64_t at_unix_ms = 0;
 };
+
+uint64_t NewSnapshotId();
 
 // Oldest first.
 absl::StatusOr<std::vector<Snapshot>> SnapshotsOf(const Bucket& bucket);

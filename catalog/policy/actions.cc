@@ -114,7 +114,8 @@ constexpr absl::string_view kAdminActionsOnBuckets[] = {
     "admin:ListSnapshots",  "admin:ListViews",       "admin:RemovePolicy",
     "admin:RemoveSnapshot", "admin:RemoveView",      "admin:Rewind",
     "admin:SetPolicy",      "admin:SetReplicas",     "admin:SetUndoWindow",
-    "admin:Undelete",       "admin:SetBucketLimits", "admin:SetBucketCompression"};
+    "admin:Undelete",       "admin:SetBucketLimits", "admin:SetBucketCompression",
+    "admin:DetachFork"};
 
 }  // namespace
 

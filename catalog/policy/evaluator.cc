@@ -13,6 +13,7 @@
 #include "catalog/policy/clients.h"
 #include "catalog/policy/grants.h"
 #include "catalog/policy/pattern.h"
+#include "common/types/limits.h"
 
 namespace ballast::s3::iam {
 namespace {
@@ -116,10 +117,16 @@ bool HoldsForTokenGroups(const Condition& condition, const AccessRequest& reques
   return condition.Holds(context);
 }
 
+bool TellsObjectsApart(absl::string_view key) {
+  return absl::StartsWith(key, kExistingTagPrefix) || key == "s3:versionid" || key == "s3:prefix" ||
+         key == "s3:delimiter" || key == "s3:max-keys";
+}
+
 bool ConditionsHold(const Statement& statement, const AccessRequest& request, bool as_minio) {
   const bool from_minio = as_minio || statement.from_minio;
   return absl::c_all_of(statement.conditions, [&](const Condition& condition) {
     if (request.continues_upload && DescribesNewObject(condition.key())) return statement.allows;
+    if (request.every_object && TellsObjectsApart(condition.key())) return !statement.allows;
     if (from_minio && condition.key() == "s3:locationconstraint" &&
         request.action.name != "s3:CreateBucket") {  // MinIO has no such key then
       if (condition.Holds({}, statement.allows, from_minio) != statement.allows)
@@ -130,10 +137,28 @@ bool ConditionsHold(const Statement& statement, const AccessRequest& request, bo
   });
 }
 
+// Whether one of the statement's patterns matches all objects of the bucket, or may match any.
+bool NamesObjects(const Statement& statement, const AccessRequest& request, bool all) {
+  const std::string start = absl::StrCat(kArnPrefix, request.bucket, "/");
+  return absl::c_any_of(statement.resources, [&](const Pattern& one) {
+    // Only a wildcard matches these bytes, which are no UTF-8.
+    if (all) {
+      return one.Matches(start, request.context) &&
+             one.Matches(start + std::string(kKeyBytesMax, '\xff'), request.context);
+    }
+    const std::string beginning = one.Beginning(request.context);
+    return beginning.starts_with(start) || (!one.IsFixed() && start.starts_with(beginning));
+  });
+}
+
 // In MinIO, BUCKET/* also names the bucket.
 // Computes `arn` if it is empty.
 bool CoversResource(const Statement& statement, const AccessRequest& request, std::string& arn,
                     bool as_minio) {
+  if (request.every_object && request.action.scope == Action::Scope::kObject) {
+    return NamesObjects(statement, request, statement.allows != statement.not_resource) !=
+           statement.not_resource;
+  }
   if (arn.empty()) arn = ResourceArn(request.action, request.bucket, request.key);
   const bool matches = MatchesAny(statement.resources, arn, request.context) ||
                        (as_minio && request.action.scope == Action::Scope::kBucket &&
@@ -356,6 +381,7 @@ bool MayAlso(const AccessRequest& request, absl::string_view action) {
   AccessRequest other{request.principal, *FindAction(action), request.access, request.bucket,
                       request.key};
   other.context = request.context;
+  other.every_object = request.every_object;
   other.context["s3:prefix"] = {std::string(request.key)};
   return !CheckNarrowingPolicies(other).has_value() &&
          Judge(other.access.policy.get(), other, /*as_minio=*/false).deny == nullptr &&

@@ -126,6 +126,9 @@ struct AccessRequest {
   std::optional<uint64_t> version_id = std::nullopt;  // that the caller names
   // Set by Evaluate: even under MinIO's rules, it takes the action's form for versions.
   bool hidden_version = false;
+  // The request is about all objects of the bucket. A statement that may tell them apart then
+  // applies if it is a Deny, and not if it is an Allow.
+  bool every_object = false;
 };
 
 struct Decision {

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "catalog/buckets/buckets.h"
+#include "catalog/buckets/forks.h"
 #include "catalog/documents/object_lock.h"
 #include "catalog/documents/replication_rules.h"
 #include "catalog/identity/named_policies.h"
@@ -62,6 +63,7 @@ absl::StatusOr<std::string> ResetLostBucket(const LostRecord& lost) {
       bucket.versioning = std::string(kVersioningEnabled);
     if (version.has_lock()) bucket.object_lock = LockEnabledDocument();
   }
+  RETURN_IF_ERROR(RecoverForks(lost.client, bucket));
   RETURN_IF_ERROR(
       client::Records(lost.client).Store(lost.key, EncodeBucket(bucket), lost.generation).status());
   return "keeps its objects, and has a policy that denies every request. Replace that policy with "

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "client/master/master_api.h"
@@ -62,6 +63,15 @@ v1::RequestId* RequestOf(Operation& operation) {
   return nullptr;
 }
 
+// Null for operations that have none.
+v1::Precondition* PreconditionOf(Operation& operation) {
+  if (operation.has_put_inline()) return operation.mutable_put_inline()->mutable_precondition();
+  if (operation.has_delete_object())
+    return operation.mutable_delete_object()->mutable_precondition();
+  return operation.has_commit_object() ? operation.mutable_commit_object()->mutable_precondition()
+                                       : nullptr;
+}
+
 }  // namespace
 
 struct MetadataClient::BatchState {
@@ -110,17 +120,64 @@ std::vector<absl::StatusOr<Outcome>> MetadataClient::Batch(std::vector<Operation
     status = RunBatchRound(state, control);
   }
 
-  std::vector<absl::StatusOr<Outcome>> results;
-  results.reserve(state.items.size());
   for (BatchState::Item& item : state.items) {
     if (!item.done) {
       state.Finish(item,
                    item.maybe_applied ? OutcomeUnknown(status.message()) : loop.Explain(status),
                    identity_);
     }
-    results.push_back(std::move(item.result));
   }
+  ResolveInherited(state, control);
+  std::vector<absl::StatusOr<Outcome>> results;
+  results.reserve(state.items.size());
+  for (BatchState::Item& item : state.items) results.push_back(std::move(item.result));
   return results;
+}
+
+void MetadataClient::ResolveInherited(BatchState& state, const CallControl& control) {
+  std::vector<BatchState::Item*> refused;
+  std::vector<Operation> lookups;
+  for (BatchState::Item& item : state.items) {
+    Operation& operation = item.operation;
+    if (!IsInherited(item.result.status()) || operation.has_set_replication()) continue;
+    const InheritedRead read(*KeyOf(operation), item.result.status());
+    Operation lookup;
+    if (const v1::Precondition* const precondition = PreconditionOf(operation)) {
+      if (precondition->has_inherits()) continue;
+      lookup.mutable_stat_object()->set_key(*KeyOf(operation));
+      lookup.mutable_stat_object()->set_version_id(0);
+    } else if (operation.has_stat_object()) {
+      *lookup.mutable_stat_object() = read.ToParent(operation.stat_object());
+    } else {
+      *lookup.mutable_get_object() = read.ToParent(operation.get_object());
+    }
+    refused.push_back(&item);
+    lookups.push_back(std::move(lookup));
+  }
+  if (refused.empty()) return;
+
+  std::vector<BatchState::Item*> repeated;
+  std::vector<Operation> mutations;
+  std::vector<absl::StatusOr<Outcome>> lookup_results = Batch(std::move(lookups), control);
+  for (auto [item, found] : std::views::zip(refused, lookup_results)) {
+    v1::Precondition* const precondition = PreconditionOf(item->operation);
+    if (precondition != nullptr &&
+        (found.ok() || ReasonOf(found.status()) == v1::REASON_OBJECT_NOT_FOUND)) {
+      precondition->set_inherits(found.ok());
+      repeated.push_back(item);
+      mutations.push_back(item->operation);
+      continue;
+    }
+    if (found.ok()) {
+      InheritedRead(*KeyOf(item->operation), item->result.status())
+          .FromParent(found->has_stat_object() ? *found->mutable_stat_object()->mutable_object()
+                                               : *found->mutable_get_object()->mutable_object());
+    }
+    item->result = std::move(found);
+  }
+  if (repeated.empty()) return;
+  std::vector<absl::StatusOr<Outcome>> results = Batch(std::move(mutations), control);
+  for (auto [item, result] : std::views::zip(repeated, results)) item->result = std::move(result);
 }
 
 // One call for every group with pending operations. OK when none is left; otherwise an error that

@@ -16,6 +16,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/types/span.h"
+#include "client/master/inherited_reads.h"
 #include "client/master/master_api.h"
 #include "client/master/retry_loop.h"
 #include "client/master/routing_cache.h"
@@ -98,6 +99,7 @@ struct CallControl {
 //   * Routes follow NOT_LEADER and WRONG_GROUP hints; a silent member is left for the next. A shard
 //     that moves to another group meanwhile costs a call a few tries and some milliseconds, and a
 //     mutation keeps its identity there.
+//   * Reads, writes and deletions of a key take into account what its fork inherits.
 //
 // Concurrency: thread-safe; calls block.
 // Ownership: everything given must outlive it. The destructor closes no sessions: CloseSessions.
@@ -122,7 +124,17 @@ class MetadataClient {
   template <typename Response, typename Request>
   absl::StatusOr<Response> Ask(const Request& request, const CallControl& control) {
     ASSIGN_OR_RETURN(const ShardId shard, ShardOfRequest(request));
-    return Ask<Response>(Target(shard), request, control);
+    absl::StatusOr<Response> response = Ask<Response>(Target(shard), request, control);
+    if constexpr (requires { response->object(); }) {
+      if (IsInherited(response.status())) {
+        const InheritedRead read(request.key(), response.status());
+        const Request of_parent = read.ToParent(request);
+        ASSIGN_OR_RETURN(const ShardId other, ShardOfKey(of_parent.key()));
+        response = Ask<Response>(Target(other), of_parent, control);
+        if (response.ok()) read.FromParent(*response->mutable_object());
+      }
+    }
+    return response;
   }
   // Calls `ask` for every group, also for those that join meanwhile; the first one that fails ends it.
   // A group that left is passed over: `ask` may fail with UNKNOWN_GROUP.
@@ -165,8 +177,17 @@ class MetadataClient {
   absl::StatusOr<Response> Mutate(Request request, const CallControl& control) {
     ASSIGN_OR_RETURN(const ShardId shard, ShardOfRequest(request));
     Response response;
-    RETURN_IF_ERROR(
-        Mutate(shard, request.mutable_request(), MasterCall(request, &response), control));
+    absl::Status status =
+        Mutate(shard, request.mutable_request(), MasterCall(request, &response), control);
+    if constexpr (requires { request.new_version(); }) {
+      if (IsInherited(status)) {
+        const absl::Status found = StatVersion(request.key(), 0, control).status();
+        if (ReasonOf(found) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(found);
+        request.mutable_precondition()->set_inherits(found.ok());
+        status = Mutate(shard, request.mutable_request(), MasterCall(request, &response), control);
+      }
+    }
+    RETURN_IF_ERROR(status);
     return response;
   }
 
@@ -264,6 +285,8 @@ class MetadataClient {
   bool TryOpenSessions(absl::Span<const ShardId> shards, const CallControl& control);
   absl::Status OpenSession(ShardId shard, const CallControl& control);
 
+  // Completes the operations that were refused with INHERITED.
+  void ResolveInherited(BatchState& state, const CallControl& control);
   absl::Status RunBatchRound(BatchState& state, const CallControl& control);
   absl::Status CallBatch(BatchState& state, const std::vector<size_t>& indexes, GroupId group,
                          const CallControl& control);

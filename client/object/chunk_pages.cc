@@ -131,8 +131,9 @@ absl::StatusOr<v1::ChunkInfo> ChunkPages::Refetch(const v1::ChunkInfo& old) {
 }
 
 absl::StatusOr<ChunkPages::Page> ChunkPages::Fetch(v1::GetChunksRequest request) {
-  request.set_key(object_.key());
-  request.set_generation(object_.generation());
+  const bool is_inherited = !object_.parent_key().empty();
+  request.set_key(is_inherited ? object_.parent_key() : object_.key());
+  request.set_generation(is_inherited ? object_.parent_generation() : object_.generation());
   request.set_with_stripes(true);
   request.set_with_content(true);
   const auto response = metadata_.Ask<v1::GetChunksResponse>(request, control_);

@@ -3,11 +3,13 @@
 
 #include <algorithm>
 #include <cmath>
+#include <iterator>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/object/forks.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -84,6 +86,15 @@ absl::Status ObjectLister::Fetch(GroupId group, uint32_t shard_count, size_t lim
   return absl::OkStatus();
 }
 
+absl::Status ObjectLister::FetchOfFork(size_t limit) {
+  const ListOptions options{prefix_, last_key_, delimiter_, limit, control_.cancel};
+  ASSIGN_OR_RETURN(ListResult page, ListFork(metadata_, *fork_, options, /*versions=*/false));
+  pages_.assign(1, {GroupId(), ShardSet(0), {}, page.more});
+  absl::c_move(page.objects, std::back_inserter(pages_.front().objects));
+  complete_ = true;
+  return absl::OkStatus();
+}
+
 absl::Status ObjectLister::Complete(size_t limit) {
   RETURN_IF_ERROR(ValidatePrefix(prefix_));
   RetryLoop loop(metadata_.environment(), control_.limits.value_or(metadata_.limits()),
@@ -145,7 +156,10 @@ absl::StatusOr<std::vector<v1::ObjectInfo>> ObjectLister::Take(size_t limit, boo
   while (objects.size() < limit) {
     if (!complete_) {
       if (!fills && !objects.empty()) break;
-      RETURN_IF_ERROR(Complete(limit - objects.size()));
+      const size_t wanted = limit - objects.size();
+      const absl::Status status = fork_.has_value() ? absl::OkStatus() : Complete(wanted);
+      if (IsInherited(status) && !as_of_.has_value()) fork_ = DetailOf(status)->fork();
+      RETURN_IF_ERROR(fork_.has_value() ? FetchOfFork(wanted) : status);
     }
     auto first = pages_.end();
     for (auto page = pages_.begin(); page != pages_.end(); ++page) {

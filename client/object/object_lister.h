@@ -56,6 +56,8 @@ class ObjectLister {
     bool more = false;
   };
   absl::StatusOr<std::vector<v1::ObjectInfo>> Take(size_t limit, bool fills);
+  // For a fork that no master can list by itself.
+  absl::Status FetchOfFork(size_t limit);
   // Fetches pages until they are of all shards.
   absl::Status Complete(size_t limit);
   absl::Status Fetch(GroupId group, uint32_t shard_count, size_t limit);
@@ -68,6 +70,7 @@ class ObjectLister {
   std::string last_key_;  // returned last
   const CallControl control_;
   const std::optional<v1::AsOf> as_of_;
+  std::optional<v1::ForkSource> fork_;
   std::vector<Page> pages_;  // latest last
   bool complete_ = false;    // pages_ are of all shards
 };

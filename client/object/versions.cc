@@ -10,6 +10,7 @@
 
 #include "absl/algorithm/container.h"
 #include "client/object/all_shards.h"
+#include "client/object/forks.h"
 #include "client/object/object_writer.h"
 #include "client/object/write_guard.h"
 #include "common/base/status_macros.h"
@@ -69,6 +70,16 @@ absl::StatusOr<std::string> Versions::PartDigest(const v1::ObjectInfo& object,
 
 absl::StatusOr<ListResult> Versions::List(const ListOptions& options,
                                           std::optional<uint64_t> after_version_id) {
+  ListOptions list = options;
+  list.cancel = control_.cancel;
+  auto page = ListEntries(client_.metadata(), list, after_version_id, own_entries_);
+  if (!IsInherited(page.status())) return page;
+  return ListFork(client_.metadata(), DetailOf(page.status())->fork(), list, /*versions=*/true,
+                  after_version_id);
+}
+
+absl::StatusOr<ListResult> ListEntries(MetadataClient& metadata, const ListOptions& options,
+                                       std::optional<uint64_t> after_version_id, bool own_entries) {
   if (options.as_of.has_value())
     return InvalidArgument("a list of versions cannot be as of an earlier moment");
   const size_t limit = std::clamp<size_t>(options.limit, 1, kListPageMax);
@@ -78,7 +89,8 @@ absl::StatusOr<ListResult> Versions::List(const ListOptions& options,
   request.set_delimiter(options.delimiter);
   request.set_limit(static_cast<uint32_t>(limit));
   if (after_version_id.has_value()) request.set_after_version_id(*after_version_id);
-  auto pages = AskAllShards<v1::ListVersionsResponse>(client_.metadata(), request, control_);
+  request.set_own_entries(own_entries);
+  auto pages = AskAllShards<v1::ListVersionsResponse>(metadata, request, {options.cancel, {}});
   RETURN_IF_ERROR(pages.status());
   auto merged = MergePages<v1::ObjectInfo>(
       *std::move(pages), limit, [](auto& page) -> auto& { return *page.mutable_objects(); },
@@ -153,7 +165,7 @@ absl::StatusOr<uint64_t> Versions::SetLock(const std::string& key,
   if (version_id.has_value()) request.set_version_id(*version_id);
   *request.mutable_lock() = lock;
   request.set_bypass_governance(bypass_governance);
-  const auto response = client_.metadata().Mutate<v1::SetObjectLockResponse>(request, control_);
+  const auto response = ChangeInPlace<v1::SetObjectLockResponse>(client_, request, control_.cancel);
   RETURN_IF_ERROR(response.status());
   return response->version_id();
 }

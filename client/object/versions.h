@@ -39,8 +39,9 @@ std::optional<uint64_t> DeleteMarkerOf(const absl::Status& status);
 // Thread-safe and cheap to construct; the client and `cancel` outlive it. Failure: as Client, and
 class Versions {
  public:
-  explicit Versions(Client& client, Cancellation* cancel = nullptr)
-      : client_(client), control_{cancel, {}} {}
+  // With `own_entries`, listings are those of ListEntries.
+  explicit Versions(Client& client, Cancellation* cancel = nullptr, bool own_entries = false)
+      : client_(client), control_{cancel, {}}, own_entries_(own_entries) {}
 
   // `as_of` is as in GetOptions.
   absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key, std::optional<uint64_t> version_id,
@@ -77,7 +78,12 @@ class Versions {
  private:
   Client& client_;
   const CallControl control_;
+  const bool own_entries_;
 };
+
+// Versions::List as the masters store it. `own_entries` is that of ListVersionsRequest.
+absl::StatusOr<ListResult> ListEntries(MetadataClient& metadata, const ListOptions& options,
+                                       std::optional<uint64_t> after_version_id, bool own_entries);
 
 // What all groups together have yet to send to a target.
 struct TargetBacklog {

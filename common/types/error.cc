@@ -32,6 +32,7 @@ absl::StatusCode CodeOf(v1::Reason reason) {
     case v1::REASON_NOT_HOLDER:
     case v1::REASON_OBJECT_INLINE:
     case v1::REASON_STALE_WRITE_EPOCH:
+    case v1::REASON_INHERITED:
     case v1::REASON_OBJECT_LOCKED:
     case v1::REASON_VERSION_IMMUTABLE:
     case v1::REASON_EVENT_QUEUE_FULL:

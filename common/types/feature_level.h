@@ -10,7 +10,7 @@ namespace ballast {
 //
 //   13  release 1.1. No group serves below it; lower levels occur only in stored data (migrations.h)
 //   14  the bucket rule `encrypted`; a shortage of space spares the undo windows of buckets; linked copies,
-//       and the digests of parts
+//       the digests of parts, and forks
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.

@@ -42,9 +42,14 @@ class BucketPlanner {
     exists_ = !absl::IsNotFound(versioning.status());
     if (exists_) {
       RETURN_IF_ERROR(versioning.status());
+      RETURN_IF_ERROR(CheckFork());
     } else {
       problems_.Check(wanted_.line, "name", s3::CheckNewBucketName(wanted_.name));
-      AddRequest("", wanted_.line, "PUT", "", "");
+      if (wanted_.fork.has_value()) {
+        AddCall<v1::admin::Fork>("", wanted_.fork->line, wanted_.fork->value);
+      } else {
+        AddRequest("", wanted_.line, "PUT", "", "");
+      }
     }
     versioning_ = versioning.value_or("");
     for (const s3::setting::Row& row : s3::setting::Rows()) {
@@ -72,8 +77,11 @@ class BucketPlanner {
 
   // Empty if the bucket has no such setting.
   absl::StatusOr<std::string> Read(const char* subresource) {
-    if (!exists_) return "";
-    absl::StatusOr<std::string> text = api_.Send("GET", wanted_.name, subresource, "");
+    const bool inherits =
+        !exists_ && wanted_.fork.has_value() && absl::string_view(subresource) == "encryption";
+    if (!exists_ && !inherits) return "";
+    absl::StatusOr<std::string> text =
+        api_.Send("GET", inherits ? wanted_.fork->value.parent() : wanted_.name, subresource, "");
     if (absl::IsNotFound(text.status())) return "";
     return text;
   }
@@ -171,6 +179,19 @@ class BucketPlanner {
       RETURN_IF_ERROR(admin_(get, stored));
     }
     return stored;
+  }
+
+  absl::Status CheckFork() {
+    if (!wanted_.fork.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
+    const v1::admin::CreateForkRequest& wanted = wanted_.fork->value;
+    if (stored.fork().parent() != wanted.parent() ||
+        stored.fork().snapshot() != wanted.snapshot() ||
+        stored.fork().at_unix_ms() != wanted.at_unix_ms()) {
+      problems_.Add(wanted_.fork->line,
+                    "the bucket exists and is not this fork; after a detach, remove 'fork_of'");
+    }
+    return absl::OkStatus();
   }
 
   absl::Status PlanUndoWindow() {

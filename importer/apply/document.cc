@@ -400,8 +400,43 @@ Setting ReadWebsite(const Fields& bucket) {
   return {{text, line}};
 }
 
+// Nothing if it is none of the forms that kTimeForms names.
+std::optional<uint64_t> ParseFixedTime(const std::string& text) {
+  absl::Time time;
+  if ((absl::ParseTime(absl::RFC3339_full, text, &time, nullptr) ||
+       absl::ParseTime("%Y-%m-%d %H:%M:%E*S%Ez", text, &time, nullptr) ||
+       absl::ParseTime("%Y-%m-%d", text, &time, nullptr)) &&
+      absl::ToUnixMillis(time) > 0 && time < absl::InfiniteFuture()) {
+    return absl::ToUnixMillis(time);
+  }
+  return std::nullopt;
+}
+constexpr char kTimeForms[] = "must have the form 2030-01-31 or 2030-01-31T12:00:00Z";
+
+void ReadFork(const Fields& fields, WantedBucket& bucket) {
+  const absl::string_view moment = fields.OneOf({"fork_snapshot", "fork_time"});
+  const std::optional<std::string> parent = fields.Text("fork_of");
+  if (!parent.has_value()) {
+    if (!moment.empty()) fields.Refuse(moment, "needs 'fork_of'");
+    return;
+  }
+  v1::admin::CreateForkRequest request;
+  request.set_name(bucket.name);
+  request.set_parent(*parent);
+  fields.problems().Check(fields.LineOf("fork_of"), "fork_of", s3::CheckBucketName(*parent));
+  if (const auto name = fields.Text("fork_snapshot")) request.set_snapshot(*name);
+  if (const auto text = fields.Text("fork_time")) {
+    request.set_at_unix_ms(ParseFixedTime(*text).value_or(0));
+    if (request.at_unix_ms() == 0) fields.Refuse("fork_time", kTimeForms);
+  }
+  if (bucket.versioning.has_value() && bucket.versioning->value != s3::kVersioningEnabled)
+    fields.Refuse("versioning", "must be true in a fork");
+  bucket.fork = {request, fields.LineOf("fork_of")};
+}
+
 void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   ReadVersioningAndLock(fields, bucket);
+  ReadFork(fields, bucket);
   ReadAccess(fields, bucket);
   bucket.encryption = ReadEncryption(fields);
   bucket.events = ReadEventRules(fields);
@@ -437,7 +472,7 @@ WantedBucket ReadBucketEntry(const Node& node, Problems& problems) {
   if (node.kind == Node::Kind::kScalar) {
     bucket.name = node.text;
   } else {
-    s3::setting::FileFields known = {"name"};
+    s3::setting::FileFields known = {"name", "fork_of", "fork_snapshot", "fork_time"};
     for (const s3::setting::Row& row : s3::setting::Rows()) {
       if (const auto& names = row.apply.how)
         known.insert(known.end(), names->begin(), names->end());
@@ -458,15 +493,9 @@ std::optional<uint64_t> ReadExpiry(const Fields& fields) {
   const std::optional<std::string> text = fields.Text("expires");
   if (!text.has_value()) return std::nullopt;
   if (absl::EqualsIgnoreCase(*text, "never")) return 0;
-  absl::Time time;
-  if ((absl::ParseTime(absl::RFC3339_full, *text, &time, nullptr) ||
-       absl::ParseTime("%Y-%m-%d %H:%M:%E*S%Ez", *text, &time, nullptr) ||
-       absl::ParseTime("%Y-%m-%d", *text, &time, nullptr)) &&
-      absl::ToUnixMillis(time) > 0 && time < absl::InfiniteFuture()) {
-    return absl::ToUnixMillis(time);
-  }
-  fields.Refuse("expires", "must have the form 2030-01-31 or 2030-01-31T12:00:00Z, or be 'never'");
-  return std::nullopt;
+  const std::optional<uint64_t> unix_ms = ParseFixedTime(*text);
+  if (!unix_ms.has_value()) fields.Refuse("expires", absl::StrCat(kTimeForms, ", or be 'never'"));
+  return unix_ms;
 }
 
 void SetNames(const std::vector<std::string>& names, Identities::Names& message) {

@@ -14,6 +14,7 @@
 #include "protos/admin_identities.pb.h"
 #include "protos/admin_integrations.pb.h"
 #include "protos/admin_ldap.pb.h"
+#include "protos/admin_views.pb.h"
 
 // What a provisioning file asks for (docs/operations/provisioning.md).
 
@@ -31,6 +32,7 @@ struct WantedBucket {
 
   std::string name;
   int line = 0;
+  std::optional<AtLine<v1::admin::CreateForkRequest>> fork;
   Setting versioning;  // "Enabled", "Suspended", or empty for a bucket that never was versioned
   std::optional<AtLine<bool>> locked;  // true implies versioning == "Enabled"
   Setting retention;                   // an ObjectLockConfiguration; only if `locked` is true

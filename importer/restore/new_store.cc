@@ -279,7 +279,8 @@ void PlanBucket(const s3::Bucket& bucket, const s3::StoreRule& rule,
   if (bucket.state == s3::Bucket::State::kDeleted) return;
   if (!bucket.view.empty() || !bucket.snapshots.empty())
     tally.notes.Add("snapshots and views are not restored", bucket.name);
-  if (!bucket.view.empty()) return;
+  if (!bucket.fork.empty()) tally.notes.Add("forks are not replicated or restored", bucket.name);
+  if (!bucket.view.empty() || !bucket.fork.empty()) return;
   BucketPlan one{.settings = bucket, .tags_decide_access = MentionsObjectTags(bucket.policy)};
   bool is_excluded = false;
   const s3::Replication replication =

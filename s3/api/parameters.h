@@ -79,6 +79,8 @@ inline constexpr Parameter kBypassGovernance{"x-amz-bypass-governance-retention"
                                              "true false"};
 inline constexpr Parameter kBucketLock{"x-amz-bucket-object-lock-enabled", kHeader, kChoice,
                                        "true false"};
+inline constexpr Parameter kForkSource{"x-tigris-fork-source-bucket", kHeader};
+inline constexpr Parameter kForkSnapshot{"x-tigris-fork-source-bucket-snapshot", kHeader};
 inline constexpr Parameter kBucketLockToken{"x-amz-bucket-object-lock-token", kHeader};
 // Ballast's own: the modification time of an imported version or marker, in Unix milliseconds.
 inline constexpr Parameter kImportedTime{"x-amz-ballast-modified-ms", kHeader, kNumber};

@@ -22,6 +22,8 @@ ballast_test(sim_twins_test LABEL unit
   DEPS sim_groups)
 if(BALLAST_GRPC)
   ballast_test(history_sim_test LABEL sim TIMEOUT 3600
-    SOURCES history/history_checks.cc history/history_copy.cc history/history_groups.cc history/history_sim_test.cc history/history_world.cc
+    SOURCES
+      history/fork_sim_test.cc history/history_checks.cc history/history_copy.cc history/history_groups.cc
+      history/history_sim_test.cc history/history_world.cc
     DEPS master_metadata replication_logic test_support)
 endif()

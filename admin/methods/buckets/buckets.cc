@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "admin/methods/buckets/forks.h"
 #include "admin/methods/buckets/undo.h"
 #include "admin/methods/call.h"
 #include "admin/methods/edited.h"
@@ -18,6 +19,7 @@
 #include "admin/request_checks.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/buckets/quotas.h"
+#include "catalog/buckets/views.h"
 #include "catalog/documents/object_lock.h"
 #include "catalog/documents/setting_table.h"
 #include "catalog/policy/clients.h"
@@ -46,6 +48,7 @@ api::Bucket BucketMessage(const s3::Bucket& bucket, const v1::BucketUsage& usage
   if (!bucket.compression.empty() && bucket.compression != s3::kDefaultCompression) {
     message.set_compression(bucket.compression);
   }
+  DescribeForks(bucket, message);
   message.set_used_bytes(s3::UsedBytes(usage));
   message.set_objects(usage.objects());
   message.set_object_bytes(usage.object_bytes());
@@ -223,10 +226,13 @@ absl::StatusOr<std::string> RunBucketOperation(Call& call, BucketOperation opera
            operation.subresource, operation.body);
 }
 
-absl::Status RunBucketChange(Call& call, BucketOperation operation) {
-  const absl::Status status = RunBucketOperation(call, std::move(operation)).status();
+absl::Status ConflictAsPrecondition(const absl::Status& status) {
   return s3::ErrorOf(status).http_status == 409 ? absl::FailedPreconditionError(status.message())
                                                 : status;
+}
+
+absl::Status RunBucketChange(Call& call, BucketOperation operation) {
+  return ConflictAsPrecondition(RunBucketOperation(call, std::move(operation)).status());
 }
 
 absl::Status CheckBucketSubresource(absl::string_view setting) {
@@ -249,24 +255,61 @@ absl::Status CheckMasterKeyIsKnown(Call& call) {
       "--endpoint");
 }
 
-absl::StatusOr<api::CreateBucketResponse> CreateBucket(Call& call,
-                                                       const api::CreateBucketRequest& request) {
-  BucketOperation put{"PUT", request.bucket()};
-  if (request.object_lock()) put.headers.push_back({s3::param::kBucketLock.name, "true"});
+absl::Status RunBucketCreation(Call& call, BucketOperation put) {
   const absl::Status status = RunBucketOperation(call, std::move(put)).status();
   if (const std::string code = s3::ErrorOf(status).name;
       code == s3::kBucketAlreadyExists.name || code == s3::kBucketAlreadyOwned.name) {
     return absl::AlreadyExistsError(status.message());
   }
-  RETURN_IF_ERROR(status);
+  return status;
+}
+
+absl::StatusOr<api::CreateBucketResponse> CreateBucket(Call& call,
+                                                       const api::CreateBucketRequest& request) {
+  BucketOperation put{"PUT", request.bucket()};
+  if (request.object_lock()) put.headers.push_back({s3::param::kBucketLock.name, "true"});
+  RETURN_IF_ERROR(RunBucketCreation(call, std::move(put)));
   api::CreateBucketResponse response;
   response.set_bucket(request.bucket());
   return response;
 }
 
+absl::StatusOr<api::Fork> CreateFork(Call& call, const api::CreateForkRequest& request) {
+  RETURN_IF_ERROR(s3::CheckBucketName(request.name()));
+  RETURN_IF_ERROR(s3::CheckBucketName(request.parent()));
+  std::string source = request.parent();
+  if (request.has_at_unix_ms()) source = s3::TimeViewName(source, request.at_unix_ms());
+  if (request.has_snapshot()) {
+    RETURN_IF_ERROR(s3::CheckSnapshotName(request.snapshot()));
+    source = s3::SnapshotViewName(source, request.snapshot());
+  }
+  const BucketOperation put{.method = "PUT",
+                            .bucket = request.name(),
+                            .headers = {{s3::param::kForkSource.name, source}}};
+  // The first try shows that nothing else stands in the way. An unversioned bucket has no past.
+  absl::Status status = RunBucketCreation(call, put);
+  if (s3::ErrorOf(status).name == s3::kInvalidBucketState.name && request.enable_versioning() &&
+      source == request.parent()) {
+    RETURN_IF_ERROR(RunBucketChange(
+        call, {"PUT", request.parent(), "versioning",
+               "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"}));
+    status = RunBucketCreation(call, put);
+  }
+  RETURN_IF_ERROR(ConflictAsPrecondition(status));
+  ASSIGN_OR_RETURN(const s3::Bucket bucket, s3::Buckets(call.client).FindCurrent(request.name()));
+  return BucketMessage(bucket, {}).fork();
+}
+
 absl::StatusOr<api::RemoveBucketResponse> RemoveBucket(Call& call,
                                                        const api::RemoveBucketRequest& request) {
-  RETURN_IF_ERROR(RunBucketChange(call, {"DELETE", request.bucket()}));
+  const BucketOperation removal{"DELETE", request.bucket()};
+  absl::Status status = RunBucketOperation(call, removal).status();
+  // Only a caller who may delete the bucket learns that it is not empty.
+  if (request.force() && s3::ErrorOf(status).name == s3::kBucketNotEmpty.name) {
+    RETURN_IF_ERROR(EmptyFork(call, request.bucket()));
+    status = RunBucketOperation(call, removal).status();
+  }
+  RETURN_IF_ERROR(ConflictAsPrecondition(status));
   api::RemoveBucketResponse response;
   response.set_bucket(request.bucket());
   return response;
@@ -309,6 +352,7 @@ absl::StatusOr<api::BucketSetting> SetBucketSetting(Call& call,
 
 void AddBucketOperationMethods(Handlers& handlers) {
   handlers.Add(CreateBucket);
+  handlers.Add(CreateFork);
   handlers.Add(RemoveBucket);
   handlers.Add(GetBucketSetting);
   handlers.Add(SetBucketSetting);

@@ -157,6 +157,8 @@ client::WriteGuard KeyRestorer::Guard() {
 absl::Status KeyRestorer::Check(const v1::ObjectInfo& entry) const {
   RETURN_IF_ERROR(CheckAcl(entry));
   if (entry.is_inline() || entry.size_bytes() == 0) return absl::OkStatus();
+  if (!entry.parent_key().empty())
+    return CheckChunks(entry.parent_key(), entry.parent_generation());
   // An entry that was restored has passed its chunks on.
   for (uint64_t generation = entry.generation(); generation != 0;) {
     absl::Status status = CheckChunks(entry.key(), generation);

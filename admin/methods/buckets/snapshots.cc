@@ -4,7 +4,6 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,6 +21,7 @@
 #include "admin/methods/call.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/buckets/deleted_buckets.h"
+#include "catalog/buckets/forks.h"
 #include "catalog/buckets/views.h"
 #include "catalog/documents/lifecycle_rules.h"
 #include "catalog/documents/object_lock.h"
@@ -34,7 +34,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/security/crypto.h"
 #include "common/types/limits.h"
 #include "common/types/objects/buckets.h"
 #include "protos/admin_s3.pb.h"
@@ -46,12 +45,6 @@
 namespace ballast::admin {
 namespace {
 
-uint64_t NewSnapshotId() {
-  uint64_t id = 0;
-  while (id == 0) std::memcpy(&id, security::RandomBytes(sizeof id).data(), sizeof id);
-  return id;
-}
-
 bool MayHaveSnapshots(const s3::Bucket& bucket) { return !bucket.snapshots.empty(); }
 
 api::Snapshot SnapshotMessage(const std::string& bucket, const s3::Snapshot& snapshot) {
@@ -60,6 +53,7 @@ api::Snapshot SnapshotMessage(const std::string& bucket, const s3::Snapshot& sna
   message.set_name(snapshot.name);
   message.set_created_unix_ms(snapshot.created_unix_ms);
   message.set_view(s3::SnapshotViewName(bucket, snapshot.name));
+  if (!snapshot.fork.empty()) message.set_fork(snapshot.fork);
   return message;
 }
 
@@ -92,7 +86,7 @@ absl::StatusOr<api::Snapshot> CreateSnapshot(Call& call,
                                              const api::CreateSnapshotRequest& request) {
   const auto now_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow()));
   const s3::Snapshot snapshot{
-      .id = NewSnapshotId(),
+      .id = s3::NewSnapshotId(),
       .name = request.name().empty() ? s3::CompactTime(now_unix_ms) : request.name(),
       .created_unix_ms = now_unix_ms};
   RETURN_IF_ERROR(s3::Buckets(call.client).ChangeRules(request.bucket(), [&](s3::Bucket& bucket) {
@@ -128,7 +122,10 @@ absl::StatusOr<api::RemoveSnapshotResponse> RemoveSnapshot(
   s3::Snapshot removed;
   RETURN_IF_ERROR(buckets.ChangeRules(request.bucket(), [&](s3::Bucket& bucket) -> absl::Status {
     ASSIGN_OR_RETURN(removed, s3::RemoveSnapshot(bucket, request.name()));
-    return absl::OkStatus();
+    ASSIGN_OR_RETURN(const bool used, s3::IsUsedByFork(buckets, removed));
+    if (!used) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the fork '", removed.fork, "' needs this snapshot; remove or detach the fork instead"));
   }));
   api::RemoveSnapshotResponse response;
   response.set_removed(removed.name);

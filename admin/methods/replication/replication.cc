@@ -257,7 +257,7 @@ absl::StatusOr<bool> ReplicateAllBuckets(Call& call, const api::AddReplicationRe
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> all, buckets.List());
   bool all_versioned = true;
   for (const s3::Bucket& bucket : all) {
-    if (!bucket.view.empty()) continue;
+    if (!bucket.view.empty() || !bucket.fork.empty()) continue;
     const std::string name = added.RemoteName(bucket.name);
     ASSIGN_OR_RETURN(const bool versioned,
                      PrepareTarget(call, remote, destination, bucket, name, response));

@@ -318,6 +318,16 @@ export interface AdminMethods {
    * unversioned bucket needs role node, and a time that its undo window reaches.
    */
   Rewind: { request: RewindRequest; response: RewindResponse; streams: true };
+  /**
+   * Creates a private fork, without copying. The caller must be allowed to create the bucket, and to read all of
+   * the parent. It also succeeds if the caller has that fork already. ALREADY_EXISTS; FAILED_PRECONDITION.
+   */
+  CreateFork: { request: CreateForkRequest; response: Fork; streams: false };
+  /**
+   * Makes a fork an ordinary bucket, by copying what it inherits. It stops if the caller leaves; the same request
+   * continues it. FAILED_PRECONDITION if the bucket is no fork.
+   */
+  DetachFork: { request: DetachForkRequest; response: DetachForkResponse; streams: true };
   /** Takes a snapshot of a versioned bucket, without copying. ALREADY_EXISTS. */
   CreateSnapshot: { request: CreateSnapshotRequest; response: Snapshot; streams: false };
   /** The snapshots, with the versions that each holds. */
@@ -651,6 +661,10 @@ export interface Bucket {
   limits?: RateLimits;
   /** "on" or "off"; absent: it follows the store */
   compression?: string;
+  /** absent: it is none. The counts above omit what it inherits. */
+  fork?: Fork;
+  /** the buckets that inherit from it */
+  forks: string[];
 }
 
 /** Sizes are those of one copy. */
@@ -680,6 +694,10 @@ export interface BucketInput {
   limits?: RateLimitsInput;
   /** "on" or "off"; absent: it follows the store */
   compression?: string;
+  /** absent: it is none. The counts above omit what it inherits. */
+  fork?: ForkInput;
+  /** the buckets that inherit from it */
+  forks?: string[];
 }
 
 /** What a key or user may do in one bucket: any of "list", "read", "write" and "delete". */
@@ -1055,6 +1073,19 @@ export interface CreateBucketResponse {
   bucket: string;
 }
 
+export interface CreateForkRequest {
+  /** a bucket name that is not in use */
+  name?: string;
+  /** a versioned bucket that is no fork */
+  parent?: string;
+  /** in the past. Neither: the present. Excludes `snapshot`. */
+  at_unix_ms?: number;
+  /** Neither: the present. Excludes `at_unix_ms`. */
+  snapshot?: string;
+  /** first enables versioning for the parent, if it needs that */
+  enable_versioning?: boolean;
+}
+
 export interface CreateKeyRequest {
   /** absent: the store's own account; must not be empty */
   user?: string;
@@ -1265,6 +1296,18 @@ export interface DestinationSettings {
   check_requests?: number;
   /** of objects that it reads in each interval; default: 256 MiB */
   check_bytes?: number;
+}
+
+export interface DetachForkRequest {
+  bucket?: string;
+}
+
+/** The totals so far. */
+export interface DetachForkResponse {
+  copied_objects: number;
+  copied_bytes: number;
+  /** in the last one */
+  done: boolean;
 }
 
 /**
@@ -1559,6 +1602,32 @@ export interface ForgetSourceRequest {
 export interface ForgetSourceResponse {
   /** reports */
   removed: number;
+}
+
+/** A writable bucket that inherits the objects of another one (docs/s3/forks.md). */
+export interface Fork {
+  name: string;
+  parent: string;
+  /** Neither: the parent's state when the fork was created. Excludes `snapshot`. */
+  at_unix_ms?: number;
+  /**
+   * that it was created from, which may be gone. Neither: the parent's state when the fork was created. Excludes
+   * `at_unix_ms`.
+   */
+  snapshot?: string;
+}
+
+/** A writable bucket that inherits the objects of another one (docs/s3/forks.md). */
+export interface ForkInput {
+  name?: string;
+  parent?: string;
+  /** Neither: the parent's state when the fork was created. Excludes `snapshot`. */
+  at_unix_ms?: number;
+  /**
+   * that it was created from, which may be gone. Neither: the parent's state when the fork was created. Excludes
+   * `at_unix_ms`.
+   */
+  snapshot?: string;
 }
 
 export interface FreeDoomedResponse {
@@ -2888,6 +2957,16 @@ export interface ObjectInfo {
   receipts: Receipt[];
   /** only from StatObject and GetObject */
   replication_state: ReplicationState;
+  /** Of an object that a fork inherits: what GetChunks takes instead of `key` and `generation`. */
+  parent_key: string;
+  parent_generation: number;
+  forked_metadata: ObjectInfoForkedMetadata[];
+}
+
+/** What forks show instead of the entries of `metadata` that have changed since. */
+export interface ObjectInfoForkedMetadata {
+  snapshot_ids: number[];
+  metadata: UserMetadata[];
 }
 
 export interface ObjectLock {
@@ -3419,6 +3498,8 @@ export interface RegisteredServer {
 
 export interface RemoveBucketRequest {
   bucket?: string;
+  /** only for a fork: removes it with all its objects */
+  force?: boolean;
 }
 
 export interface RemoveBucketResponse {
@@ -4235,6 +4316,8 @@ export interface Snapshot {
   /** What it shows and is no longer current, as one copy. Several snapshots may hold the same version. */
   held_versions: number;
   held_bytes: number;
+  /** the bucket that inherits from it; it ends with that fork */
+  fork?: string;
 }
 
 /**

@@ -59,7 +59,7 @@ class BucketClient {
   absl::StatusOr<std::string> Read(const std::string& subresource);
   // An empty document removes the setting.
   absl::Status Write(const std::string& subresource, const std::string& document);
-  absl::Status Remove();
+  absl::Status Remove(bool force);
 
   // Prints "BUCKET: SETTING SUMMARY", or JSON.
   absl::Status Print(absl::string_view setting, const std::string& summary) const;
@@ -118,10 +118,11 @@ absl::Status BucketClient::Write(const std::string& subresource, const std::stri
   return absl::OkStatus();
 }
 
-absl::Status BucketClient::Remove() {
-  if (endpoint_ != nullptr) return endpoint_->Send("DELETE", name_, "", "").status();
+absl::Status BucketClient::Remove(bool force) {
+  if (endpoint_ != nullptr && !force) return endpoint_->Send("DELETE", name_, "", "").status();
   api::RemoveBucketRequest request;
   request.set_bucket(name_);
+  request.set_force(force);
   return command_.Call<api::RemoveBucketResponse>(request).status();
 }
 
@@ -433,6 +434,7 @@ struct DocumentFlags {
   std::string name;
   std::string file;
   Setting setting = {};
+  bool force = false;
 };
 
 // Collects what the caller may read of a bucket.
@@ -469,7 +471,9 @@ class Overview {
     const auto usage = bucket_.command().Call<api::Bucket>(request);
     if (!usage.ok()) return AddFailure("usage", usage.status());
     json_["usage"] = admin::ToJson(*usage);
-    table_.Row({"objects", absl::StrCat(usage->objects())});
+    if (usage->has_fork()) Add("fork of", s3::ForkText(usage->fork()));
+    if (!usage->forks().empty()) Add("forks", absl::StrJoin(usage->forks(), " "));
+    table_.Row({usage->has_fork() ? "own objects" : "objects", absl::StrCat(usage->objects())});
     table_.Row({"used", FormatBytes(usage->used_bytes())});
     Add("quota", s3::QuotaText(*usage));
     Add("limit", admin::LimitsText(usage->limits()));
@@ -503,8 +507,8 @@ class Overview {
   absl::Status denial_;  // the first
 };
 
-absl::Status RunRemove(BucketClient& bucket) {
-  RETURN_IF_ERROR(bucket.Remove());
+absl::Status RunRemove(BucketClient& bucket, bool force) {
+  RETURN_IF_ERROR(bucket.Remove(force));
   return client::PrintEither(bucket.command(), admin::JsonText({{"bucket", bucket.name()}}),
                              absl::StrCat("bucket ", bucket.name(), " is removed\n"));
 }
@@ -557,9 +561,12 @@ void AddDocumentVerbs(client::Verbs& verbs) {
   AddVerb(verbs, "show", "Show a bucket's size and all its settings", [](BucketClient& bucket) {
     return Overview(bucket).Print();
   }).Footer("Example: ballast bucket show photos");
-  AddVerb(verbs, "remove", "Remove an empty bucket", RunRemove)
+  AddVerb(verbs, "remove", "Remove an empty bucket, or a fork",
+          [flags](BucketClient& bucket) { return RunRemove(bucket, flags->force); })
+      .Bool("--force", &flags->force, "Remove a fork with all its objects")
+      .Environment("")
       .Footer(
-          "It must have no objects, old versions or snapshots. Open uploads are aborted.\n"
+          "It must have no objects, old versions, snapshots or forks. Open uploads are aborted.\n"
           "Example: ballast bucket remove photos");
   AddVerb(
       verbs, "get", "Print the S3 document of a setting",

@@ -14,6 +14,7 @@
 #include "catalog/buckets/deleted_buckets.h"
 #include "catalog/buckets/expiry_clock.h"
 #include "catalog/documents/setting_table.h"
+#include "catalog/objects/object_facts.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -51,6 +52,16 @@ absl::Status RunBucketCreate(client::Command& command, const BucketFlags& flags)
                              absl::StrCat("bucket ", response.bucket(), " is ready\n"));
 }
 
+std::string ForkNotes(const api::ListBucketsResponse& response) {
+  std::string text;
+  for (const api::Bucket& bucket : response.buckets()) {
+    if (!bucket.has_fork()) continue;
+    absl::StrAppend(&text, bucket.name(), " is a fork of ", ForkText(bucket.fork()),
+                    "; what it inherits is counted there\n");
+  }
+  return text;
+}
+
 absl::Status RunBucketList(client::Command& command) {
   using enum client::Table::Align;
   ASSIGN_OR_RETURN(const auto response,
@@ -62,7 +73,7 @@ absl::Status RunBucketList(client::Command& command) {
                QuotaText(bucket), bucket.versioning(), LockText(bucket),
                bucket.default_encryption() ? "by default" : "on request", UndoText(bucket)});
   }
-  return client::PrintEither(command, response, table.ToString());
+  return client::PrintEither(command, response, table.ToString() + ForkNotes(response));
 }
 
 absl::Status RunBucketUsage(client::Command& command, const std::string& name) {
@@ -82,7 +93,7 @@ absl::Status RunBucketUsage(client::Command& command, const std::string& name) {
                absl::StrCat(bucket.delete_markers()), both(bucket.uploads(), bucket.upload_bytes()),
                FormatBytes(bucket.used_bytes()), QuotaText(bucket)});
   }
-  return client::PrintEither(command, response, table.ToString());
+  return client::PrintEither(command, response, table.ToString() + ForkNotes(response));
 }
 
 absl::Status RunBucketQuota(client::Command& command, const BucketFlags& flags) {
@@ -137,6 +148,12 @@ absl::Status CheckCompression(const BucketFlags& flags, const std::set<std::stri
 }
 
 }  // namespace
+
+std::string ForkText(const api::Fork& fork) {
+  if (fork.has_snapshot()) return absl::StrCat(fork.parent(), " at snapshot ", fork.snapshot());
+  return fork.has_at_unix_ms() ? absl::StrCat(fork.parent(), " at ", XmlDate(fork.at_unix_ms()))
+                               : fork.parent();
+}
 
 std::string QuotaText(const api::Bucket& bucket) {
   return bucket.quota_bytes() == 0 ? "none" : FormatBytes(bucket.quota_bytes());

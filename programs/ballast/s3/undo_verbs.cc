@@ -23,6 +23,7 @@
 #include "common/env/clock.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
+#include "programs/ballast/s3/bucket_text.h"
 #include "programs/ballast/s3/verbs.h"
 #include "programs/ballast/verbs.h"
 #include "protos/admin_cluster.pb.h"
@@ -32,6 +33,9 @@
 
 namespace ballast::s3 {
 namespace {
+
+constexpr char kMomentHelp[] =
+    "Time: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such as 90m or 2d";
 
 // Reports that `subcommand` failed for one of its keys, and makes the command fail at its end.
 absl::Status PrintKeyFailure(client::Command& command, const std::string& subcommand,
@@ -383,8 +387,7 @@ void AddRewindVerb(client::Verbs& verbs) {
       .Positional("BUCKET[/PREFIX]", &flags->target,
                   "The bucket, or the keys in it that start with PREFIX")
       .NoEnvironment()
-      .String("--to", &flags->to,
-              "Time: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such as 90m or 2d")
+      .String("--to", &flags->to, kMomentHelp)
       .String("--snapshot", &flags->snapshot, "A snapshot of the bucket, instead of a time")
       .Bool("--dry-run", &flags->dry_run, "List the changes without making them")
       .Bool("--force", &flags->force, "Rewind even to a time before the bucket and all its objects")
@@ -404,6 +407,7 @@ struct SnapshotFlags {
   std::string at;
   std::string snapshot;
   absl::Time time;  // of `at`
+  bool enable_versioning = false;
 };
 
 std::string MomentText(const api::View& view) {
@@ -429,9 +433,9 @@ absl::Status RunSnapshotList(client::Command& command, const SnapshotFlags& flag
   client::Table table({kLeft, kLeft, kLeft, kRight, kRight, kLeft});
   table.Row({"bucket", "snapshot", "created", "held versions", "held size", "view"});
   for (const api::Snapshot& snapshot : response.snapshots()) {
-    table.Row({snapshot.bucket(), snapshot.name(), XmlDate(snapshot.created_unix_ms()),
-               absl::StrCat(snapshot.held_versions()), FormatBytes(snapshot.held_bytes()),
-               snapshot.view()});
+    table.Row({snapshot.bucket(), snapshot.has_fork() ? "fork " + snapshot.fork() : snapshot.name(),
+               XmlDate(snapshot.created_unix_ms()), absl::StrCat(snapshot.held_versions()),
+               FormatBytes(snapshot.held_bytes()), snapshot.view()});
   }
   return client::PrintEither(command, response,
                              response.snapshots().empty()
@@ -499,6 +503,50 @@ absl::Status CheckViewMoment(SnapshotFlags& flags) {
   return absl::OkStatus();
 }
 
+absl::Status RunFork(client::Command& command, const SnapshotFlags& flags) {
+  api::CreateForkRequest request;
+  request.set_name(flags.name);
+  request.set_parent(flags.bucket);
+  request.set_enable_versioning(flags.enable_versioning);
+  if (!flags.snapshot.empty()) request.set_snapshot(flags.snapshot);
+  if (!flags.at.empty()) request.set_at_unix_ms(absl::ToUnixMillis(flags.time));
+  const auto fork = command.Call<api::Fork>(request);
+  if (absl::IsFailedPrecondition(fork.status()) && flags.snapshot.empty() && flags.at.empty()) {
+    api::GetBucketRequest get;
+    get.set_bucket(flags.bucket);
+    if (const auto parent = command.Call<api::Bucket>(get);
+        parent.ok() && parent->versioning() != "enabled") {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "'", flags.bucket,
+          "' needs versioning first, so that it keeps what is replaced or deleted; add "
+          "--enable-versioning to turn that on"));
+    }
+  }
+  RETURN_IF_ERROR(fork.status());
+  return client::PrintEither(
+      command, *fork,
+      absl::StrCat("bucket ", fork->name(), " is a fork of ", ForkText(*fork), "\n"));
+}
+
+absl::Status RunDetach(client::Command& command, const SnapshotFlags& flags) {
+  api::DetachForkRequest request;
+  request.set_bucket(flags.bucket);
+  const absl::Status ended =
+      command.Follow<api::DetachForkResponse>(request, [&](const api::DetachForkResponse& totals) {
+        const std::string copied = absl::StrCat("copied ", totals.copied_objects(), " object(s), ",
+                                                FormatBytes(totals.copied_bytes()));
+        if (totals.done()) {
+          return client::PrintEither(
+              command, totals,
+              absl::StrCat(flags.bucket, " is an ordinary bucket; ", copied, "\n"));
+        }
+        if (!command.options.quiet && !command.options.json) client::Note(copied);
+        return absl::OkStatus();
+      });
+  return absl::IsCancelled(ended) ? absl::CancelledError("interrupted; run it again to continue")
+                                  : ended;
+}
+
 }  // namespace
 
 void AddSnapshotVerbs(client::Verbs& verbs) {
@@ -506,6 +554,27 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
   const auto with_flags = [flags](auto run) {
     return [flags, run](client::Command& command) { return run(command, *flags); };
   };
+  verbs
+      .Add("bucket fork", "Create a writable bucket with the objects of another, without copying",
+           with_flags(RunFork),
+           [flags](const std::set<std::string>& given) {
+             const bool is_past = given.contains("--at") || given.contains("--snapshot");
+             return is_past ? CheckViewMoment(*flags) : absl::OkStatus();
+           })
+      .Positional("PARENT", &flags->bucket, "The bucket to fork")
+      .Positional("NAME", &flags->name, "A bucket name that is not in use")
+      .NoEnvironment()
+      .String("--at", &flags->at, kMomentHelp)
+      .String("--snapshot", &flags->snapshot, "A snapshot of the parent (default: the present)")
+      .Bool("--enable-versioning", &flags->enable_versioning,
+            "Enable versioning for the parent if it lacks it; this cannot be undone")
+      .Footer("The fork is private. Example: ballast bucket fork photos trial");
+  verbs
+      .Add("bucket detach", "Make a fork an ordinary bucket, by copying what it inherits",
+           with_flags(RunDetach))
+      .Positional("FORK", &flags->bucket, "Bucket name")
+      .Footer("It can be used meanwhile. Example: ballast bucket detach trial");
+
   verbs.Add("snapshot", "Keep the present state of a versioned bucket under a name");
   verbs
       .Add("snapshot create", "Take a snapshot, whose versions cannot be deleted or expire",
@@ -540,8 +609,7 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
       .NoEnvironment()
       .String("--of", &flags->bucket, "The bucket to show")
       .Required()
-      .String("--at", &flags->at,
-              "Time: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such as 90m or 2d")
+      .String("--at", &flags->at, kMomentHelp)
       .String("--snapshot", &flags->snapshot, "A snapshot of the bucket, instead of a time")
       .Footer(
           "The names BUCKET--at-20261224t180000z and BUCKET--snap-NAME work without this.\n"

@@ -399,6 +399,20 @@ absl::Status AuthorizeBucketSettings(Call& call, Bucket fresh) {
   return absl::OkStatus();
 }
 
+absl::Status AuthorizeFork(const Call& call, const Bucket& parent) {
+  for (const absl::string_view action : {"s3:ListBucket", "s3:GetObject", "s3:GetObjectTagging"}) {
+    iam::AccessRequest request = Question(call, *iam::FindAction(action), {parent, ""});
+    request.every_object = true;
+    const iam::Decision decision = EvaluateFor(call, std::move(request));
+    // As for a copy under MinIO's rules, tags need no right of their own.
+    if (decision.allowed || (action == "s3:GetObjectTagging" && !IsDenied(decision))) continue;
+    return MakeError(kAccessDenied,
+                     absl::StrCat("access denied: a fork needs ", decision.action,
+                                  " on all of its parent, but ", iam::DescribeDenial(decision)));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status AuthorizeSessionTags(const Call& call, const Tags& tags) {
   for (const absl::string_view action : {"sts:AssumeRole", "sts:TagSession"}) {
     iam::AccessRequest request = Question(call, *iam::FindAction(action), {call.bucket, ""});

@@ -59,6 +59,8 @@ absl::Status AuthorizeCopiedTags(Call& call, const ObjectTarget& source);
 absl::Status AuthorizeSharing(const Call& call, const v1::ObjectInfo& object);
 // Checks that the caller may change each setting that a new bucket is created with.
 absl::Status AuthorizeBucketSettings(Call& call, Bucket fresh);
+// Checks that the caller may list and read every object of a bucket, or of a view's source.
+absl::Status AuthorizeFork(const Call& call, const Bucket& parent);
 absl::Status AuthorizeSessionTags(const Call& call, const Tags& tags);
 
 // AccessDenied if the bucket blocks public ACLs and these grants are one.

@@ -2,7 +2,9 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "catalog/buckets/forks.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/buckets/views.h"
 #include "catalog/documents/acl.h"
@@ -66,6 +68,26 @@ absl::Status DeleteView(Call& call) {
   return call.buckets.RemoveView(record);
 }
 
+// The source may be the name of a view. Tigris names a snapshot by its time in nanoseconds.
+absl::StatusOr<Bucket> CreateRequestedFork(Call& call, const Bucket& fresh) {
+  constexpr size_t kNanosecondDigits = 19;
+  std::string source(call.arguments.Text(param::kForkSource));
+  const absl::string_view moment = call.arguments.Text(param::kForkSnapshot);
+  if (uint64_t unix_ns = 0;
+      moment.size() == kNanosecondDigits && absl::SimpleAtoi(moment, &unix_ns)) {
+    source = TimeViewName(source, unix_ns / 1'000'000);
+  } else if (!moment.empty()) {
+    RETURN_IF_ERROR(CheckSnapshotName(moment));
+    source = SnapshotViewName(source, moment);
+  }
+  ASSIGN_OR_RETURN(const Bucket parent, FindReadable(call.buckets, source, Freshness::kCurrent));
+  RETURN_IF_ERROR(AuthorizeFork(call, parent));
+  const ViewName of = parent.through == nullptr ? ViewName{parent.name} : parent.through->of;
+  if (parent.through != nullptr && of == ViewName{parent.name})
+    return MakeError(kInvalidArgument, "the time of a fork must be after 1970");
+  return CreateFork(call.client, call.buckets, fresh, parent, of);
+}
+
 }  // namespace
 
 absl::Status CreateBucket(Call& call) {
@@ -87,7 +109,10 @@ absl::Status CreateBucket(Call& call) {
   }
   RETURN_IF_ERROR(AuthorizeBucketSettings(call, fresh));
   fresh.created_unix_ms = NowUnixMs();
-  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindOrCreate(fresh));
+  const bool forks =
+      call.arguments.Has(param::kForkSource) || call.arguments.Has(param::kForkSnapshot);
+  ASSIGN_OR_RETURN(const Bucket bucket,
+                   forks ? CreateRequestedFork(call, fresh) : call.buckets.FindOrCreate(fresh));
   if (!IsCallersBucket(call, bucket) && OwnerOf(bucket) != account) {
     return MakeError(kBucketAlreadyExists, "the bucket exists and belongs to another account");
   }
@@ -114,6 +139,8 @@ absl::Status DeleteBucket(Call& call) {
 absl::Status HeadBucket(Call& call) {
   RETURN_IF_ERROR(CheckNotDenied(call, "s3:HeadBucket", {call.bucket, ""}));
   call.response.AddHeader("x-amz-bucket-region", call.options.region);
+  if (const std::optional<Fork> fork = ForkOf(call.bucket).value_or(std::nullopt))
+    call.response.AddHeader(param::kForkSource.name, fork->of.bucket);
   if (const View* const view = call.bucket.through.get(); view != nullptr) {
     call.response.AddHeader(kViewOfHeader, call.bucket.name);
     if (view->of.snapshot.empty()) {

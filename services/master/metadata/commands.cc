@@ -59,6 +59,7 @@ void CopyPrecondition(const Request& request, mlog::Command& command, Op& op) {
     command.set_if_modified_unix_ms(precondition.if_modified_unix_ms());
   }
   if (precondition.has_write_epoch()) command.set_write_epoch(precondition.write_epoch());
+  if (precondition.has_inherits()) command.mutable_version()->set_inherits(precondition.inherits());
 }
 
 mlog::SealedStripe ToSealed(const v1::Stripe& stripe) {

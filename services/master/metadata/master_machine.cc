@@ -487,7 +487,7 @@ absl::StatusOr<const ObjectRecord*> MasterMachine::FindVersion(
     absl::string_view key, std::optional<uint64_t> version_id) const {
   ASSIGN_OR_RETURN(const Shard* shard, Serving(ShardOf(key)));
   const ObjectRecord* object = shard->FindEntry(key, version_id);
-  if (object == nullptr) {
+  if (object == nullptr || IsWhiteout(*object)) {
     return MakeError(v1::REASON_OBJECT_NOT_FOUND,
                      version_id.has_value() ? "no such version" : "no such object");
   }

@@ -259,8 +259,11 @@ namespace {
 // See "Adding a command or field" in docs/design/requests.md.
 std::vector<GatedField> GatedFields() {
   return {
-      {"BucketRules.encrypted", 14},
-      {"Command.Commit.part_digests", 14},
+      {"BucketRules.encrypted", 14},           {"BucketRules.fork", 14},
+      {"Command.Commit.part_digests", 14},     {"Snapshots.Snapshot.fork", 14},
+      {"Snapshots.Snapshot.like_id", 14},      {"Snapshots.Snapshot.unix_ms", 14},
+      {"VersionOptions.copies_inherited", 14}, {"VersionOptions.inherits", 14},
+      {"VersionOptions.removes_whiteout", 14},
   };
 }
 

@@ -278,6 +278,8 @@ grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,
     CountLoad(ListingWeight(request->prefix()));
     ScanBehindBarrier(std::move(answer), [=, this] {
       if (request->has_as_of()) return PlanListAsOf(machine_, *request, *response);
+      if (Prefetch work = PlanListOfFork(machine_, fork_listings_, *request, *response))
+        return work;
       Prefetch work = run_read_ ? PlanList(machine_, *request, *response, hidden) : nullptr;
       if (!work) ReadList(machine_, *request, *response, hidden);
       return work;

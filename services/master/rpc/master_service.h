@@ -20,6 +20,7 @@
 #include "services/master/leader/objects/target_reservations.h"
 #include "services/master/leader/proposer.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/history/fork_reads.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -244,6 +245,7 @@ class MasterService final : public v1::Master::CallbackService {
   uint64_t damage_recoveries_ = 0;  // the machine's count at the last such request
   const LogRpcs rpcs_;
   EventReservations event_reservations_;  // on the executor
+  ForkListings fork_listings_;            // likewise
 
   mutable absl::Mutex mu_;
   std::optional<v1::Settings> settings_ ABSL_GUARDED_BY(mu_);

@@ -29,7 +29,10 @@ grpc::ServerUnaryReactor* MasterService::ListVersions(Context* context,
   checked.Update(CheckMayRead(*context, request->prefix()));
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
   const auto list = [this, request, response, hidden](UnaryAnswer loaded) {
-    ScanBehindBarrier(std::move(loaded), [=, this] {
+    ScanBehindBarrier(std::move(loaded), [=, this]() -> Prefetch {
+      const auto fork =
+          request->own_entries() ? std::nullopt : ForkSourceOf(machine_, request->prefix());
+      if (fork.has_value()) return [status = InheritedError(*fork)] { return status; };
       Prefetch work = run_read_ ? PlanList(machine_, *request, *response, hidden) : nullptr;
       if (!work) ReadVersions(machine_, *request, *response, hidden);
       return work;

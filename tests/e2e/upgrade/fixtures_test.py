@@ -14,6 +14,7 @@ from botocore.exceptions import ClientError
 
 import bundle_records
 import copy_records
+import fork_records
 import held_records
 import index_records
 import large_records
@@ -325,6 +326,9 @@ class FixturesTest(unittest.TestCase):
 
     def test_level14_links(self) -> None:
         link_records.check(self, self.check("level14-links"))
+
+    def test_level14_forks(self) -> None:
+        fork_records.check(self, self.check("level14-forks"))
 
     def restore_bundles(self, backup: str) -> None:
         store = self.new_store()

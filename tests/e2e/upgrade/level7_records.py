@@ -3,7 +3,7 @@
 
 import contextlib
 
-from backdating import backdated
+from versioned_buckets import backdated
 
 NAMES = ("before-the-snapshot", "after-the-snapshot")
 

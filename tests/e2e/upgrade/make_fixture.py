@@ -9,6 +9,7 @@ import tempfile
 
 import bundle_records
 import copy_records
+import fork_records
 import held_records
 import index_records
 import large_records
@@ -358,6 +359,14 @@ def write_links(store: FixtureStore, writer: Writer) -> None:
     link_records.write(store, link_records.NAMES[1])
 
 
+def write_forks(store: FixtureStore, writer: Writer) -> None:
+    start_ballastd(store, writer)
+    writer.s3_records()
+    fork_records.write(store, fork_records.NAMES[0])
+    snapshot_by_restore(store)
+    fork_records.write(store, fork_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
@@ -365,7 +374,7 @@ def main():
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
              "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules,
              "bundles": write_bundles, "minio": write_minio, "switches": write_switches, "held": write_held,
-             "origins": write_origins, "links": write_links}
+             "origins": write_origins, "links": write_links, "forks": write_forks}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

@@ -4,7 +4,7 @@
 import base64
 import contextlib
 
-from backdating import backdated
+from versioned_buckets import backdated
 from write_fence import fence_as_moved, is_fenced
 
 NAMES = ("before-the-snapshot", "after-the-snapshot")

@@ -796,9 +796,11 @@ class AdminMethods(AdminCalls):
         return self._call("CreateBucket", "EFFECT_IDEMPOTENT", m.CreateBucketRequest, m.CreateBucketResponse,
                           bucket=bucket, object_lock=object_lock)
 
-    def remove_bucket(self, *, bucket: str | None = None) -> m.RemoveBucketResponse:
-        """Removes an empty bucket, as S3's DeleteBucket does. NOT_FOUND; FAILED_PRECONDITION."""
-        return self._call("RemoveBucket", "EFFECT_CHANGE", m.RemoveBucketRequest, m.RemoveBucketResponse, bucket=bucket)
+    def remove_bucket(self, *, bucket: str | None = None, force: bool | None = None) -> m.RemoveBucketResponse:
+        """Removes an empty bucket, as S3's DeleteBucket does. NOT_FOUND; FAILED_PRECONDITION. `force`: only for a fork:
+        removes it with all its objects."""
+        return self._call("RemoveBucket", "EFFECT_CHANGE", m.RemoveBucketRequest, m.RemoveBucketResponse, bucket=bucket,
+                          force=force)
 
     def get_bucket_setting(self, *, bucket: str | None = None, setting: str | None = None) -> m.BucketSetting:
         """The S3 document of a bucket's setting. NOT_FOUND if there is no such bucket. `setting`: as in
@@ -900,6 +902,21 @@ class AdminMethods(AdminCalls):
         snapshots."""
         return self._stream("Rewind", "EFFECT_CHANGE", m.RewindRequest, m.RewindResponse, target=target,
                             to_unix_ms=to_unix_ms, dry_run=dry_run, snapshot=snapshot)
+
+    def create_fork(
+            self, *, name: str | None = None, parent: str | None = None, at_unix_ms: int | None = None,
+            snapshot: str | None = None, enable_versioning: bool | None = None) -> m.Fork:
+        """Creates a private fork, without copying. The caller must be allowed to create the bucket, and to read all of
+        the parent. It also succeeds if the caller has that fork already. ALREADY_EXISTS; FAILED_PRECONDITION. `name`: a
+        bucket name that is not in use. `parent`: a versioned bucket that is no fork. `at_unix_ms`: in the past.
+        `enable_versioning`: first enables versioning for the parent, if it needs that."""
+        return self._call("CreateFork", "EFFECT_IDEMPOTENT", m.CreateForkRequest, m.Fork, name=name, parent=parent,
+                          at_unix_ms=at_unix_ms, snapshot=snapshot, enable_versioning=enable_versioning)
+
+    def detach_fork(self, *, bucket: str | None = None) -> Generator[m.DetachForkResponse, None, None]:
+        """Makes a fork an ordinary bucket, by copying what it inherits. It stops if the caller leaves; the same request
+        continues it. FAILED_PRECONDITION if the bucket is no fork."""
+        return self._stream("DetachFork", "EFFECT_CHANGE", m.DetachForkRequest, m.DetachForkResponse, bucket=bucket)
 
     def create_snapshot(self, *, bucket: str | None = None, name: str | None = None) -> m.Snapshot:
         """Takes a snapshot of a versioned bucket, without copying. ALREADY_EXISTS. `bucket`: with versioning enabled.

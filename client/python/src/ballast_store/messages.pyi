@@ -172,7 +172,9 @@ class ErrorDetail(_Message):
     write_epoch: int
     serving_group: int
     delete_marker_id: int
-    def __init__(self, *, reason: int | str | None = ..., leader_address: str | None = ..., config_version: int | None = ..., retry_after_ms: int | None = ..., server_id: str | None = ..., write_epoch: int | None = ..., serving_group: int | None = ..., delete_marker_id: int | None = ...) -> None: ...
+    fork: ForkSource
+    noncurrent_unix_ms: int
+    def __init__(self, *, reason: int | str | None = ..., leader_address: str | None = ..., config_version: int | None = ..., retry_after_ms: int | None = ..., server_id: str | None = ..., write_epoch: int | None = ..., serving_group: int | None = ..., delete_marker_id: int | None = ..., fork: ForkSource | dict[str, Any] | None = ..., noncurrent_unix_ms: int | None = ...) -> None: ...
 
 class ExpiryDelays(_Message):
     retention_ms: int
@@ -353,6 +355,11 @@ class Finding(_Message):
     remedy: Finding.Remedy
     text: str
     def __init__(self, *, code: int | str | None = ..., severity: int | str | None = ..., subject: Finding.Subject | dict[str, Any] | None = ..., remedy: Finding.Remedy | dict[str, Any] | None = ..., text: str | None = ...) -> None: ...
+
+class ForkSource(_Message):
+    parent: str
+    snapshot_id: int
+    def __init__(self, *, parent: str | None = ..., snapshot_id: int | None = ...) -> None: ...
 
 class FreeDoomedResponse(_Message):
     chunks: int
@@ -579,6 +586,10 @@ class NodeStorageStatus(_Message):
     def __init__(self, *, disks: Sequence[NodeStorageStatus.Disk | dict[str, Any]] | None = ..., metadata_copies_wanted: int | None = ..., backup_problem: str | None = ..., unreachable: Sequence[str] | None = ..., reports: Sequence[NodeStorageStatus.Report | dict[str, Any]] | None = ...) -> None: ...
 
 class ObjectInfo(_Message):
+    class ForkedMetadata(_Message):
+        snapshot_ids: Sequence[int]
+        metadata: Sequence[UserMetadata]
+        def __init__(self, *, snapshot_ids: Sequence[int] | None = ..., metadata: Sequence[UserMetadata | dict[str, Any]] | None = ...) -> None: ...
     key: str
     generation: int
     size_bytes: int
@@ -598,7 +609,10 @@ class ObjectInfo(_Message):
     first_modified_unix_ms: int
     receipts: Sequence[Receipt]
     replication_state: int
-    def __init__(self, *, key: str | None = ..., generation: int | None = ..., size_bytes: int | None = ..., crc32c: int | None = ..., wanted_replicas: int | None = ..., chunk_count: int | None = ..., is_inline: bool | None = ..., modified_unix_ms: int | None = ..., metadata: Sequence[UserMetadata | dict[str, Any]] | None = ..., is_folder: bool | None = ..., follows_default_replicas: bool | None = ..., explicit_replicas: bool | None = ..., version_id: int | None = ..., is_delete_marker: bool | None = ..., noncurrent_unix_ms: int | None = ..., lock: ObjectLock | dict[str, Any] | None = ..., first_modified_unix_ms: int | None = ..., receipts: Sequence[Receipt | dict[str, Any]] | None = ..., replication_state: int | str | None = ...) -> None: ...
+    parent_key: str
+    parent_generation: int
+    forked_metadata: Sequence[ObjectInfo.ForkedMetadata]
+    def __init__(self, *, key: str | None = ..., generation: int | None = ..., size_bytes: int | None = ..., crc32c: int | None = ..., wanted_replicas: int | None = ..., chunk_count: int | None = ..., is_inline: bool | None = ..., modified_unix_ms: int | None = ..., metadata: Sequence[UserMetadata | dict[str, Any]] | None = ..., is_folder: bool | None = ..., follows_default_replicas: bool | None = ..., explicit_replicas: bool | None = ..., version_id: int | None = ..., is_delete_marker: bool | None = ..., noncurrent_unix_ms: int | None = ..., lock: ObjectLock | dict[str, Any] | None = ..., first_modified_unix_ms: int | None = ..., receipts: Sequence[Receipt | dict[str, Any]] | None = ..., replication_state: int | str | None = ..., parent_key: str | None = ..., parent_generation: int | None = ..., forked_metadata: Sequence[ObjectInfo.ForkedMetadata | dict[str, Any]] | None = ...) -> None: ...
 
 class ObjectLock(_Message):
     retention: Retention
@@ -664,6 +678,7 @@ class Reason(_Enum):
     REASON_REQUEST_REUSED: int
     REASON_OBJECT_INLINE: int
     REASON_STALE_WRITE_EPOCH: int
+    REASON_INHERITED: int
     REASON_OBJECT_LOCKED: int
     REASON_VERSION_IMMUTABLE: int
     REASON_EVENT_QUEUE_FULL: int
@@ -1086,7 +1101,9 @@ class Bucket(_Message):
     undo: UndoState
     limits: RateLimits
     compression: str
-    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ..., undo: UndoState | dict[str, Any] | None = ..., limits: RateLimits | dict[str, Any] | None = ..., compression: str | None = ...) -> None: ...
+    fork: Fork
+    forks: Sequence[str]
+    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ..., undo: UndoState | dict[str, Any] | None = ..., limits: RateLimits | dict[str, Any] | None = ..., compression: str | None = ..., fork: Fork | dict[str, Any] | None = ..., forks: Sequence[str] | None = ...) -> None: ...
 
 class BucketRights(_Message):
     bucket: str
@@ -1241,6 +1258,14 @@ class CreateBucketResponse(_Message):
     bucket: str
     def __init__(self, *, bucket: str | None = ...) -> None: ...
 
+class CreateForkRequest(_Message):
+    name: str
+    parent: str
+    at_unix_ms: int
+    snapshot: str
+    enable_versioning: bool
+    def __init__(self, *, name: str | None = ..., parent: str | None = ..., at_unix_ms: int | None = ..., snapshot: str | None = ..., enable_versioning: bool | None = ...) -> None: ...
+
 class CreateKeyRequest(_Message):
     user: str
     expires_unix_ms: int
@@ -1374,6 +1399,16 @@ class DestinationSettings(_Message):
     check_bytes: int
     def __init__(self, *, url: builtins.bytes | None = ..., access_key_id: str | None = ..., secret_access_key: builtins.bytes | None = ..., region: str | None = ..., authorities: builtins.bytes | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ..., proxy: builtins.bytes | None = ..., proxy_credentials: builtins.bytes | None = ..., check_interval_ms: int | None = ..., check_requests: int | None = ..., check_bytes: int | None = ...) -> None: ...
 
+class DetachForkRequest(_Message):
+    bucket: str
+    def __init__(self, *, bucket: str | None = ...) -> None: ...
+
+class DetachForkResponse(_Message):
+    copied_objects: int
+    copied_bytes: int
+    done: bool
+    def __init__(self, *, copied_objects: int | None = ..., copied_bytes: int | None = ..., done: bool | None = ...) -> None: ...
+
 class DiskUse(_Message):
     total_bytes: int
     store_bytes: int
@@ -1475,6 +1510,13 @@ class ForgetSourceRequest(_Message):
 class ForgetSourceResponse(_Message):
     removed: int
     def __init__(self, *, removed: int | None = ...) -> None: ...
+
+class Fork(_Message):
+    name: str
+    parent: str
+    at_unix_ms: int
+    snapshot: str
+    def __init__(self, *, name: str | None = ..., parent: str | None = ..., at_unix_ms: int | None = ..., snapshot: str | None = ...) -> None: ...
 
 class FsckRequest(_Message):
     deep: bool
@@ -2316,7 +2358,8 @@ class Redundancy(_Message):
 
 class RemoveBucketRequest(_Message):
     bucket: str
-    def __init__(self, *, bucket: str | None = ...) -> None: ...
+    force: bool
+    def __init__(self, *, bucket: str | None = ..., force: bool | None = ...) -> None: ...
 
 class RemoveBucketResponse(_Message):
     bucket: str
@@ -2794,7 +2837,8 @@ class Snapshot(_Message):
     view: str
     held_versions: int
     held_bytes: int
-    def __init__(self, *, bucket: str | None = ..., name: str | None = ..., created_unix_ms: int | None = ..., view: str | None = ..., held_versions: int | None = ..., held_bytes: int | None = ...) -> None: ...
+    fork: str
+    def __init__(self, *, bucket: str | None = ..., name: str | None = ..., created_unix_ms: int | None = ..., view: str | None = ..., held_versions: int | None = ..., held_bytes: int | None = ..., fork: str | None = ...) -> None: ...
 
 class Space(_Message):
     buckets: int

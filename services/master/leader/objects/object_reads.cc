@@ -13,6 +13,8 @@
 #include "common/types/error.h"
 #include "common/types/error_texts.h"
 #include "common/types/limits.h"
+#include "common/types/objects/buckets.h"
+#include "common/types/objects/forks.h"
 #include "services/master/leader/objects/chunk_locations.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/database/stored_listing.h"
@@ -114,16 +116,23 @@ absl::AnyInvocable<absl::Status()> PlanPage(PageReader read, const Request& requ
 }
 
 template <typename Request>
-absl::StatusOr<const ObjectRecord*> FindRequested(const MasterMachine& machine,
-                                                  const Request& request) {
+absl::StatusOr<FoundVersion> FindRequested(const MasterMachine& machine, const Request& request) {
   const std::optional<uint64_t> version_id =
       request.has_version_id() ? std::optional(request.version_id()) : std::nullopt;
-  return request.has_as_of() ? FindAsOf(machine, request.key(), version_id, request.as_of())
-                             : machine.FindVersion(request.key(), version_id);
+  if (!request.has_as_of()) return FindOwnOrInherited(machine, request.key(), version_id);
+  ASSIGN_OR_RETURN(const auto* record,
+                   FindAsOf(machine, request.key(), version_id, request.as_of()));
+  return FoundVersion{record};
 }
 
-void Describe(const MasterMachine& machine, const ObjectRecord& object, v1::ObjectInfo& info) {
+void Describe(const MasterMachine& machine, absl::string_view key, const FoundVersion& found,
+              v1::ObjectInfo& info) {
+  const ObjectRecord& object = *found.record;
   master::FillInfo(object, info);
+  if (found.source.has_value()) {
+    Inherit(BucketOfKey(key), *found.source, info);
+    return info.set_noncurrent_unix_ms(found.noncurrent_unix_ms);
+  }
   info.set_replication_state(
       ReplicationStateOf(*machine.FindShard(machine.ShardOf(object.key())), object));
 }
@@ -162,12 +171,31 @@ absl::AnyInvocable<absl::Status()> PlanListAsOf(const MasterMachine& machine,
   return PlanPage(PlanPagesAsOf(machine, request), request, response, "");
 }
 
+absl::AnyInvocable<absl::Status()> PlanListOfFork(const MasterMachine& machine,
+                                                  ForkListings& listings,
+                                                  const v1::ListObjectsRequest& request,
+                                                  v1::ListObjectsResponse& response) {
+  const std::optional<v1::ForkSource> source = ForkSourceOf(machine, request.prefix());
+  if (!source.has_value()) return nullptr;
+  absl::StatusOr<PageReader> read = listings.Plan(machine, *source, request);
+  if (!read.ok()) return [status = read.status()] { return status; };
+  return [fill = PlanPage(*std::move(read), request, response, ""), source = *source, &request,
+          &response]() mutable -> absl::Status {
+    RETURN_IF_ERROR(fill());
+    const absl::string_view fork = BucketOfKey(request.prefix());
+    for (v1::ObjectInfo& object : *response.mutable_objects()) {
+      if (BucketOfKey(object.key()) != fork) Inherit(fork, source, object);
+    }
+    return absl::OkStatus();
+  };
+}
+
 absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest& request,
                       v1::StatObjectResponse& response) {
-  ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
-  Describe(machine, *object, *response.mutable_object());
+  ASSIGN_OR_RETURN(const FoundVersion found, FindRequested(machine, request));
+  Describe(machine, request.key(), found, *response.mutable_object());
   if (request.has_part_index()) {
-    const mlog::EntryNotes notes = NotesOf(*object);
+    const mlog::EntryNotes notes = NotesOf(*found.record);
     const absl::string_view all = notes.part_digests();
     response.set_part_digest(std::string(
         absl::ClippedSubstr(all, request.part_index() * kPartDigestBytes, kPartDigestBytes)));
@@ -177,16 +205,17 @@ absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest&
 
 absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
                         const v1::GetObjectRequest& request, v1::GetObjectResponse& response) {
-  ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
+  ASSIGN_OR_RETURN(const FoundVersion found, FindRequested(machine, request));
+  const ObjectRecord* const object = found.record;
   if (object->value_lost()) return LostContentError();
   if (!request.with_content()) RETURN_IF_ERROR(CheckIsPlaintext(*object));
-  Describe(machine, *object, *response.mutable_object());
+  Describe(machine, request.key(), found, *response.mutable_object());
   response.set_inline_data(std::string(object->inline_data()));
   if (object->is_inline()) return absl::OkStatus();
   const MasterMachine::ChunkPlace first{.offset_bytes = request.offset_bytes(),
                                         .length_bytes = request.length_bytes()};
   ASSIGN_OR_RETURN(const auto chunks,
-                   machine.FindChunks(request.key(), object->generation(), first, kChunkPageMax));
+                   machine.FindChunks(object->key(), object->generation(), first, kChunkPageMax));
   AddChunks(machine, chunks, view, request, response);
   return absl::OkStatus();
 }

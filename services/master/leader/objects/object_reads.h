@@ -5,6 +5,7 @@
 #include "absl/status/status.h"
 #include "protos/master_service.pb.h"
 #include "services/master/leader/objects/placement_view.h"
+#include "services/master/metadata/history/fork_reads.h"
 #include "services/master/metadata/master_machine.h"
 
 // Answers to reads, from the machine's state as it is: the caller has made sure that it is recent
@@ -49,6 +50,12 @@ void ReadUsage(const MasterMachine& machine, const v1::GetUsageRequest& request,
 
 // The served shards, in the form of ListObjectsResponse.shards.
 std::string ListedShards(const MasterMachine& machine);
+
+// PlanList for a prefix within a fork; null for any other. It runs as PlanListAsOf's result does.
+absl::AnyInvocable<absl::Status()> PlanListOfFork(const MasterMachine& machine,
+                                                  ForkListings& listings,
+                                                  const v1::ListObjectsRequest& request,
+                                                  v1::ListObjectsResponse& response);
 
 // PlanList for a request with as_of. It is never null, and runs as PlanPagesAsOf's reader does.
 absl::AnyInvocable<absl::Status()> PlanListAsOf(const MasterMachine& machine,

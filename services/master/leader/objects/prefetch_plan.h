@@ -5,7 +5,9 @@
 
 #include "protos/master_service.pb.h"
 #include "services/master/metadata/history/as_of_reads.h"
+#include "services/master/metadata/history/fork_reads.h"
 #include "services/master/metadata/master_machine.h"
+#include "services/master/metadata/objects/version_commands.h"
 
 // Adds to `plan` the loading of the records that an operation will need (MasterMachine::PlanPrefetch).
 
@@ -13,14 +15,10 @@ namespace ballast::master {
 
 inline void PlanPrefetch(const MasterMachine& machine, const mlog::Command& command,
                          std::vector<Prefetch>& plan) {
-  for (const std::string* key :
-       {&command.put_inline().key(), &command.commit().key(), &command.delete_object().key(),
-        &command.update_metadata().key(), &command.set_object_lock().key(),
-        &command.set_replication().key(), &command.restore_deleted().key()}) {
-    if (key->empty()) continue;
-    machine.PlanPrefetch(*key, command.version().version_id(), plan);
-    machine.PlanPendingPrefetch(*key, plan);
-  }
+  const std::string& key = ChangedKey(command);
+  if (key.empty()) return;
+  machine.PlanPrefetch(key, command.version().version_id(), plan);
+  machine.PlanPendingPrefetch(key, plan);
 }
 
 // For a GetObjectRequest or a StatObjectRequest.
@@ -29,6 +27,7 @@ void PlanReadPrefetch(const MasterMachine& machine, const Request& request,
                       std::vector<Prefetch>& plan) {
   if (request.has_as_of()) return PlanPrefetchAsOf(machine, request.key(), request.as_of(), plan);
   machine.PlanPrefetch(request.key(), request.version_id(), plan);
+  PlanInheritedPrefetch(machine, request.key(), plan);
 }
 
 // Only of its reads.

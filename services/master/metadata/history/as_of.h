@@ -34,4 +34,18 @@ struct Moment {
   }
 };
 
+inline Moment MomentOf(const mlog::Snapshots::Snapshot& snapshot) {
+  return {.unix_ms = snapshot.unix_ms() == 0 ? std::nullopt : std::optional(snapshot.unix_ms()),
+          .last_generation = Generation(snapshot.generation())};
+}
+
+// Null if there is none, or `rules` is null.
+inline const mlog::Snapshots::Snapshot* FindSnapshot(const mlog::BucketRules* rules, uint64_t id) {
+  if (rules == nullptr) return nullptr;
+  for (const mlog::Snapshots::Snapshot& snapshot : rules->snapshots().snapshots()) {
+    if (snapshot.id() == id) return &snapshot;
+  }
+  return nullptr;
+}
+
 }  // namespace ballast::master

@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
@@ -28,19 +27,12 @@ namespace ballast::master {
 namespace {
 
 absl::StatusOr<Moment> MomentOf(const Shard& shard, absl::string_view key, const v1::AsOf& as_of) {
+  const mlog::BucketRules* const rules = shard.FindRules(BucketOfKey(key));
+  if (rules != nullptr && rules->has_fork()) return InvalidArgument("as_of: the bucket is a fork");
   if (as_of.has_unix_ms()) return Moment{.unix_ms = as_of.unix_ms()};
-  if (const mlog::BucketRules* const rules = shard.FindRules(BucketOfKey(key))) {
-    for (const mlog::Snapshots::Snapshot& snapshot : rules->snapshots().snapshots()) {
-      if (snapshot.id() == as_of.snapshot_id()) {
-        return Moment{.last_generation = Generation(snapshot.generation())};
-      }
-    }
-  }
+  if (const auto* const snapshot = FindSnapshot(rules, as_of.snapshot_id()))
+    return master::MomentOf(*snapshot);
   return InvalidArgument("as_of: the bucket has no such snapshot");
-}
-
-std::string PositionBehind(const std::string& key) {
-  return key.empty() ? key : VersionPosition(key, Generation(0));
 }
 
 // For tables in memory, where it looks up each key that has an entry.
@@ -108,6 +100,21 @@ bool HasStoredTables(const MasterMachine& machine) {
   return !tables.empty() && tables.front()->database() != nullptr;
 }
 
+absl::StatusOr<TableMoments> MomentsOf(const MasterMachine& machine, absl::string_view prefix,
+                                       const v1::AsOf& as_of) {
+  absl::Status status;
+  TableMoments moments(size_t{2} * machine.shard_count());
+  machine.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving()) return;
+    const absl::StatusOr<Moment> moment = MomentOf(shard, prefix, as_of);
+    status.Update(moment.status());
+    moments[shard.objects().id()] = moments[shard.versions().records().id()] =
+        moment.value_or(Moment());
+  });
+  RETURN_IF_ERROR(status);
+  return moments;
+}
+
 PageReader PlanPagesAsOf(const MasterMachine& machine, const v1::ListObjectsRequest& request) {
   if (!HasStoredTables(machine)) {
     return [&machine, &request](const std::string& after, size_t limit) {
@@ -115,21 +122,12 @@ PageReader PlanPagesAsOf(const MasterMachine& machine, const v1::ListObjectsRequ
                           request.as_of());
     };
   }
-  absl::Status status;
-  absl::flat_hash_map<TableId, Moment> moments(size_t{2} * machine.shard_count());
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
-    const absl::StatusOr<Moment> moment = MomentOf(shard, request.prefix(), request.as_of());
-    status.Update(moment.status());
-    moments[shard.objects().id()] = moments[shard.versions().records().id()] =
-        moment.value_or(Moment());
-  });
   return [listing = std::make_unique<StoredListing>(ServedTables(machine), request.prefix()),
-          moments = std::move(moments), status,
+          moments = MomentsOf(machine, request.prefix(), request.as_of()),
           &request](const std::string& after, size_t limit) -> absl::StatusOr<ListPage> {
-    RETURN_IF_ERROR(status);
+    RETURN_IF_ERROR(moments.status());
     return listing->ListAt(
-        {request.prefix(), after, request.delimiter(), limit, PositionBehind(after)}, moments);
+        {request.prefix(), after, request.delimiter(), limit, PositionBehind(after)}, *moments);
   };
 }
 

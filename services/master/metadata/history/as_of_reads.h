@@ -11,6 +11,7 @@
 #include "absl/strings/string_view.h"
 #include "protos/history.pb.h"
 #include "protos/master_service.pb.h"
+#include "services/master/metadata/database/stored_listing.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/objects/version_reads.h"
 
@@ -29,6 +30,10 @@ void PlanPrefetchAsOf(const MasterMachine& machine, absl::string_view key, const
 
 // Whether the records are in a database, and PlanPagesAsOf's reader may run on any thread.
 bool HasStoredTables(const MasterMachine& machine);
+
+// Of the served tables. Requires: HasStoredTables.
+absl::StatusOr<TableMoments> MomentsOf(const MasterMachine& machine, absl::string_view prefix,
+                                       const v1::AsOf& as_of);
 
 // The request outlives the reader, and the reader its pages.
 PageReader PlanPagesAsOf(const MasterMachine& machine, const v1::ListObjectsRequest& request);

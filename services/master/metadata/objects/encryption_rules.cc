@@ -37,6 +37,7 @@ absl::Status CheckTakesPlaintext(const Shard& shard, absl::string_view key) {
 }
 
 absl::Status CheckEncrypts(const Shard& shard, const mlog::Command& command) {
+  if (command.version().copies_inherited()) return absl::OkStatus();  // it is no new object
   if (command.has_put_inline()) return CheckOpEncrypts(shard, command.put_inline());
   if (command.has_begin_upload()) return CheckOpEncrypts(shard, command.begin_upload());
   if (!command.has_commit()) return absl::OkStatus();

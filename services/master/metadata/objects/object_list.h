@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "absl/strings/string_view.h"
@@ -19,6 +20,11 @@ struct ListQuery {
   // For version tables: where to continue in them, if not at `after`. It starts with `after`.
   absl::string_view after_position = {};
 };
+
+// The after_position that is behind all entries of a key.
+inline std::string PositionBehind(absl::string_view key) {
+  return key.empty() ? "" : VersionPosition(key, Generation(0));
+}
 
 // An object, or the folder of all objects whose keys begin with `key`.
 struct ListEntry {

@@ -50,8 +50,8 @@ void RecountRules(size_t& count, bool before, bool after) {
 }  // namespace
 
 bool HasShardState(const RuleTable::Rules* rules) {
-  return rules != nullptr &&
-         (rules->has_snapshots() || rules->has_undo() || rules->has_replication());
+  return rules != nullptr && (rules->has_snapshots() || rules->has_undo() ||
+                              rules->has_replication() || rules->has_fork());
 }
 
 RuleTable::RuleTable(std::shared_ptr<const SharedRules> shared)
@@ -99,7 +99,7 @@ absl::Status RuleTable::CheckLimits(const Rules& rules, size_t buckets_max) cons
   if (HasShardState(&rules) && !HasShardState(known) && stateful_ >= kVersionedBucketsMax) {
     return InvalidArgument(
         absl::StrCat("at most ", kVersionedBucketsMax,
-                     " buckets can have replication, snapshots or an undo window"));
+                     " buckets can be forks, or have replication, snapshots or an undo window"));
   }
   return absl::OkStatus();
 }
@@ -272,7 +272,7 @@ absl::Status CheckSnapshots(const mlog::BucketRules& rules) {
   std::set<uint64_t> ids = {0};
   for (const mlog::Snapshots::Snapshot& one : rules.snapshots().snapshots()) {
     if (ids.size() > kSnapshotsMax || !ids.insert(one.id()).second ||
-        one.name().size() > kSnapshotNameBytesMax ||
+        one.name().size() > kSnapshotNameBytesMax || one.fork().size() > kBucketNameBytesMax ||
         rules.versioning() != mlog::VERSIONING_ENABLED) {
       return InvalidArgument(
           "rules: at most 256 snapshots with different ids are allowed, and they require "
@@ -342,6 +342,11 @@ absl::Status CheckBucketRules(const mlog::BucketRules& rules) {
   }
   if (!v1::Compression_IsValid(static_cast<int>(rules.compression()))) {
     return InvalidArgument("rules: compression is unknown");
+  }
+  if (rules.has_fork() &&
+      (rules.versioning() != mlog::VERSIONING_ENABLED || rules.fork().parent() == rules.bucket() ||
+       !CheckBucketName(rules.fork().parent()).ok())) {
+    return InvalidArgument("rules: a fork requires versioning, and another bucket as its parent");
   }
   RETURN_IF_ERROR(CheckSnapshots(rules));
   RETURN_IF_ERROR(CheckReplication(rules.replication()));

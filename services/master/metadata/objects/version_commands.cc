@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/objects/version_commands.h"
 
+#include <ranges>
+
 #include "absl/algorithm/container.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/events.h"
+#include "common/types/objects/forks.h"
 #include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/results.h"
 
@@ -31,6 +34,13 @@ void CopyHistoryRules(const v1::BucketRules& rules, mlog::BucketRules& copy) {
     mlog::Snapshots::Snapshot& snapshot = *copy.mutable_snapshots()->add_snapshots();
     snapshot.set_id(one.id());
     snapshot.set_name(one.name());
+    snapshot.set_fork(one.fork());
+    snapshot.set_like_id(one.like_id());
+    snapshot.set_unix_ms(one.unix_ms());
+  }
+  if (rules.has_fork()) {
+    copy.mutable_fork()->set_parent(rules.fork().parent());
+    copy.mutable_fork()->set_snapshot_id(rules.fork().snapshot_id());
   }
   if (rules.has_replication()) copy.mutable_replication();
   for (const v1::ReplicationTargets::Target& one : rules.replication().targets()) {
@@ -57,6 +67,15 @@ void FillNotes(const mlog::EntryNotes& notes, v1::ObjectInfo& info) {
     receipt.set_remote_version_id(one.remote_version_id());
     receipt.set_skipped(one.skipped());
     receipt.set_repairs(static_cast<uint32_t>(absl::c_count(notes.repairs(), one.target())));
+  }
+  for (const mlog::EntryNotes::Forked& one : notes.forked()) {
+    v1::ObjectInfo::ForkedMetadata& forked = *info.add_forked_metadata();
+    *forked.mutable_snapshot_ids() = one.snapshot_ids();
+    for (const auto& [name, value] : std::views::zip(one.names(), one.values())) {
+      v1::UserMetadata& entry = *forked.add_metadata();
+      entry.set_name(name);
+      entry.set_value(value);
+    }
   }
 }
 
@@ -86,6 +105,8 @@ void CopyNewVersion(const v1::NewVersion& version, mlog::Command& command) {
   if (version.has_if_newest_id())
     command.mutable_version()->set_if_newest_id(version.if_newest_id());
   if (version.if_no_entry()) command.mutable_version()->set_if_no_entry(true);
+  if (version.copies_inherited()) command.mutable_version()->set_copies_inherited(true);
+  if (version.removes_whiteout()) command.mutable_version()->set_removes_whiteout(true);
   if (version.has_if_metadata_checksum())
     command.mutable_version()->set_if_metadata_checksum(version.if_metadata_checksum());
   if (version.modified_unix_ms() != 0) {
@@ -205,6 +226,20 @@ uint64_t PublicIdOf(const ObjectFacts& entry) {
 
 std::string KeptIdValue(const ObjectRecord& entry) {
   return IsKeptId(PublicIdOf(entry)) ? std::string(KeptValueIn(entry.metadata())) : "";
+}
+
+bool IsWhiteout(const ObjectRecord& entry) {
+  return ballast::IsWhiteout(entry.is_delete_marker(), entry.modified_unix_ms());
+}
+
+const std::string& ChangedKey(const mlog::Command& command) {
+  if (command.has_put_inline()) return command.put_inline().key();
+  if (command.has_commit()) return command.commit().key();
+  if (command.has_delete_object()) return command.delete_object().key();
+  if (command.has_restore_deleted()) return command.restore_deleted().key();
+  if (command.has_set_object_lock()) return command.set_object_lock().key();
+  if (command.has_set_replication()) return command.set_replication().key();
+  return command.update_metadata().key();
 }
 
 std::string IndexPosition(absl::string_view key, uint64_t version_id) {

@@ -54,4 +54,10 @@ std::string KeptIdValue(const ObjectRecord& entry);
 constexpr bool IsIndexedId(uint64_t version_id) { return version_id == 0 || IsKeptId(version_id); }
 std::string IndexPosition(absl::string_view key, uint64_t version_id);
 
+// See common/types/objects/forks.h.
+bool IsWhiteout(const ObjectRecord& entry);
+
+// The key whose entries a command changes; empty for other commands.
+const std::string& ChangedKey(const mlog::Command& command);
+
 }  // namespace ballast::master

@@ -82,7 +82,7 @@ mlog::Result Shard::ApplyAnyway(const mlog::Command& command, uint64_t now_ms, u
   SessionTable::Verdict verdict = sessions_.Admit(command.request(), now_ms);
   if (verdict.admission != SessionTable::Admission::kExecute) return std::move(verdict.result);
   const std::unique_ptr<mlog::Command> waived = WaiveLostConditions(command);
-  mlog::Result result = ExecuteWithEvents(waived != nullptr ? *waived : command, now_ms);
+  mlog::Result result = ExecuteOnKey(waived != nullptr ? *waived : command, now_ms);
   sessions_.Record(command.request(), result);
   return result;
 }

@@ -136,6 +136,14 @@ class Shard {
   const std::map<uint64_t, mlog::TargetState>& targets() const { return targets_; }
   // Null if the bucket has none.
   const mlog::BucketRules* FindRules(absl::string_view bucket) const;
+  // Null unless the key or prefix is within a fork.
+  const mlog::Fork* ForkOf(absl::string_view key) const;
+  // Both are 0 if the key has no entry.
+  struct OldestEntry {
+    uint64_t generation = 0;
+    uint64_t modified_unix_ms = 0;
+  };
+  OldestEntry OldestEntryOf(absl::string_view key) const;
   const RuleTable& rules() const { return rules_; }
   // Only for SharedRules.
   RuleTable& mutable_rules() { return rules_; }
@@ -296,10 +304,22 @@ class Shard {
   // shard_snapshots.cc
   // Likewise.
   void AdoptSnapshots(mlog::BucketRules& rules) const;
-  // OBJECT_LOCKED if a snapshot shows the entry.
+  // OBJECT_LOCKED if a snapshot shows the entry, or its removal would change a fork.
   absl::Status CheckNotInSnapshot(const ObjectRecord& entry) const;
+  // When an entry that is superseded at `unix_ms` becomes noncurrent. No fork loses it by that.
+  uint64_t NoncurrentTime(const ObjectRecord& entry, uint64_t unix_ms) const;
   // The key's newest entry has stopped being that (1), or has become it again (-1).
   void CountHeld(const ObjectRecord& entry, int change);
+  // shard_forks.cc
+  // ExecuteWithEvents, also in a fork. INHERITED, before anything has changed.
+  mlog::Result ExecuteOnKey(const mlog::Command& command, uint64_t now_ms);
+  // Requires: its generation is below those of the key's entries.
+  void StoreAsOldest(ObjectFacts facts);
+  mlog::Result AddCopyOfInherited(ObjectFacts facts);
+  // OBJECT_LOCKED if these rules lack a snapshot that a fork uses.
+  absl::Status CheckKeepsForks(const mlog::BucketRules& rules) const;
+  // Notes in `changed` the mutable metadata that forks have inherited from `entry`. OBJECT_LOCKED.
+  absl::Status KeepForForks(const ObjectRecord& entry, ObjectFacts& changed) const;
   // shard_replication.cc
   using TargetVisitor =
       absl::FunctionRef<void(const mlog::ReplicationTargets::Target&, mlog::TargetState&)>;

@@ -247,13 +247,12 @@ const ObjectRecord* Shard::FindEntryAt(absl::string_view key, const Moment& mome
 void Shard::AdoptSnapshots(mlog::BucketRules& rules) const {
   if (!rules.has_snapshots()) return;
   const mlog::BucketRules* const before = FindRules(rules.bucket());
-  const auto& known =
-      (before != nullptr ? before->snapshots() : mlog::Snapshots::default_instance()).snapshots();
   for (mlog::Snapshots::Snapshot& snapshot : *rules.mutable_snapshots()->mutable_snapshots()) {
-    const auto same = std::find_if(known.begin(), known.end(), [&snapshot](const auto& other) {
-      return other.id() == snapshot.id();
-    });
-    const bool is_new = same == known.end();
+    const mlog::Snapshots::Snapshot* same = FindSnapshot(before, snapshot.id());
+    if (same != nullptr) snapshot.set_fork(same->fork());  // an endpoint of 1.1 omits it
+    if (same == nullptr) same = FindSnapshot(before, snapshot.like_id());
+    const bool is_new = same == nullptr;
+    if (!is_new) snapshot.set_unix_ms(same->unix_ms());
     snapshot.set_generation(is_new ? last_generation_ : same->generation());
     snapshot.set_held_versions(is_new ? 0 : same->held_versions());
     snapshot.set_held_bytes(is_new ? 0 : same->held_bytes());
@@ -266,6 +265,17 @@ absl::Status Shard::CheckNotInSnapshot(const ObjectRecord& entry) const {
   if (rules == nullptr) return absl::OkStatus();
   const mlog::Snapshots::Snapshot* first = nullptr;
   for (const mlog::Snapshots::Snapshot& snapshot : rules->snapshots().snapshots()) {
+    if (!snapshot.fork().empty()) {
+      const Moment moment = MomentOf(snapshot);
+      const ObjectRecord* const at = FindEntryAt(entry.key(), moment);
+      // A hidden entry that became the newest one would no longer look hidden.
+      if (at == nullptr || (at->generation() != entry.generation() &&
+                            (!moment.WasHidden(*at) || entry.noncurrent_unix_ms() != 0))) {
+        continue;
+      }
+      return MakeError(v1::REASON_OBJECT_LOCKED,
+                       absl::StrCat("the version is held by the fork '", snapshot.fork(), "'"));
+    }
     if (snapshot.generation() >= entry.generation().value() &&
         (first == nullptr || snapshot.generation() < first->generation())) {
       first = &snapshot;
@@ -279,6 +289,15 @@ absl::Status Shard::CheckNotInSnapshot(const ObjectRecord& entry) const {
                    absl::StrCat("the version is held by the snapshot '", first->name(), "'"));
 }
 
+uint64_t Shard::NoncurrentTime(const ObjectRecord& entry, uint64_t unix_ms) const {
+  if (const mlog::BucketRules* const rules = FindRules(BucketOfKey(entry.key()))) {
+    for (const mlog::Snapshots::Snapshot& snapshot : rules->snapshots().snapshots()) {
+      if (MomentOf(snapshot).Existed(entry)) unix_ms = std::max(unix_ms, snapshot.unix_ms() + 1);
+    }
+  }
+  return std::max<uint64_t>(unix_ms, 1);
+}
+
 void Shard::CountHeld(const ObjectRecord& entry, int change) {
   const mlog::BucketRules* const known = FindRules(BucketOfKey(entry.key()));
   if (known == nullptr || known->snapshots().snapshots().empty() || entry.is_delete_marker())
@@ -289,7 +308,7 @@ void Shard::CountHeld(const ObjectRecord& entry, int change) {
     return change > 0 ? count + amount : count - std::min(count, amount);
   };
   for (auto& snapshot : *rules->mutable_snapshots()->mutable_snapshots()) {
-    if (entry.generation().value() > snapshot.generation()) continue;
+    if (!MomentOf(snapshot).Existed(entry)) continue;
     snapshot.set_held_versions(changed(snapshot.held_versions(), 1));
     snapshot.set_held_bytes(changed(snapshot.held_bytes(), entry.size_bytes()));
   }

@@ -15,6 +15,7 @@
 #include "common/types/error.h"
 #include "common/types/metadata_checksum.h"
 #include "common/types/objects/buckets.h"
+#include "common/types/objects/forks.h"
 #include "common/types/objects/key.h"
 #include "common/types/objects/write_fence.h"
 #include "protos/internal/master_log.pb.h"
@@ -168,6 +169,8 @@ mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op, size_t buckets_m
   if (absl::Status status = rules_.CheckLimits(op, buckets_max); !status.ok())
     return Refusal(status);
   if (absl::Status status = CheckTargets(op); !status.ok()) return Refusal(status);
+  if (absl::Status status = CheckKeepsForks(op); !status.ok()) return Refusal(status);
+  const uint64_t uncoverings = known == nullptr ? 0 : known->fork().uncoverings();
   AdoptTargets(op);
   if (RemovesRules(op)) {
     DetachDeleted(op);
@@ -177,6 +180,7 @@ mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op, size_t buckets_m
   mlog::BucketRules rules = op;
   AdoptUndoWindow(rules);
   AdoptSnapshots(rules);
+  if (rules.has_fork()) rules.mutable_fork()->set_uncoverings(uncoverings);
   rules_.Set(rules);
   return {};
 }
@@ -218,6 +222,10 @@ absl::Status Shard::PrepareEntry(const mlog::VersionOptions& options, ObjectFact
   if (options.modified_unix_ms() >= kUnixMsEnd) {
     return InvalidArgument("new_version.modified_unix_ms must be before the year 10000");
   }
+  if (options.copies_inherited()) {
+    facts.modified_unix_ms = options.modified_unix_ms();
+    return absl::OkStatus();
+  }
   facts.supersedes_unix_ms = facts.modified_unix_ms;
   if (options.modified_unix_ms() != 0) Backdate(options, FindEntry(facts.key, {}), facts);
   facts.has_version_id = rules != nullptr && rules->versioning() == mlog::VERSIONING_ENABLED;
@@ -251,6 +259,10 @@ void Shard::StoreEntry(ObjectFacts facts) {
 }
 
 mlog::Result Shard::AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_ms) {
+  if (command_->version().copies_inherited()) return AddCopyOfInherited(std::move(facts));
+  // The skipped generation is for a copy of the key's inherited object.
+  if (ForkOf(facts.key) != nullptr)
+    last_generation_ = std::max(last_generation_, kInheritedGeneration) + 1;
   ++last_generation_;
   if (facts.needs_unique_id) last_generation_ = UniqueIdFrom(last_generation_, id_, shard_count_);
   facts.generation = Generation(last_generation_);
@@ -265,7 +277,7 @@ mlog::Result Shard::AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_
   if (previous != nullptr && previous->noncurrent_unix_ms() == 0) {
     CountHeld(*previous, 1);
     ObjectFacts older = previous->ToFacts();
-    older.noncurrent_unix_ms = std::max<uint64_t>(facts.supersedes_unix_ms, 1);
+    older.noncurrent_unix_ms = NoncurrentTime(*previous, facts.supersedes_unix_ms);
     versions_.Put(std::move(older));
   }
   if (facts.is_delete_marker) objects_.Erase(facts.key);
@@ -400,11 +412,8 @@ namespace {
 
 // The object that a command replaces, changes or deletes; empty for other commands.
 absl::string_view TargetKey(const mlog::Command& command) {
-  if (command.has_put_inline()) return command.put_inline().key();
-  if (command.has_commit()) return command.commit().key();
-  if (command.has_delete_object()) return command.delete_object().key();
-  if (command.has_restore_deleted()) return command.restore_deleted().key();
-  return command.update_metadata().key();
+  if (command.has_set_object_lock() || command.has_set_replication()) return "";
+  return ChangedKey(command);
 }
 
 // Whether the key has no known object, or an older one than the command expects.
@@ -530,6 +539,7 @@ mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {
   absl::StatusOr<MetadataList> metadata = MergedMetadata(std::move(facts.metadata), op.metadata());
   if (!metadata.ok()) return Refusal(metadata.status());
   facts.metadata = *std::move(metadata);
+  if (absl::Status status = KeepForForks(*object, facts); !status.ok()) return Refusal(status);
   if (op.has_modified_unix_ms() && command.has_undo()) {
     mlog::EntryNotes notes = NotesOf(*object);
     if (notes.first_modified_unix_ms() == 0)
