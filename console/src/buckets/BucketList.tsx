@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Badge, Button, Group, Paper, Table, Text, TextInput } from "@mantine/core";
-import { IconBucket, IconHistory, IconPlus, IconSearch } from "@tabler/icons-react";
+import { IconBucket, IconGitFork, IconHistory, IconPlus, IconSearch } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
@@ -13,12 +13,13 @@ import { isDenied } from "../s3/error";
 import { ErrorAlert, formatBytes, formatCount, formatTime, PageHeader } from "../ui";
 import { openCreateBucket } from "./CreateBucket";
 import { Empty } from "./Empty";
+import { ForkOrigin } from "./history/Forks";
 import { momentText } from "./history/views";
 import { Name } from "./Name";
 import { OpenByName } from "./OpenByName";
 import { bucketPath } from "./paths";
 import { BUCKETS, useUsage, useViews } from "./queries";
-import { FeatureBadges, QuotaBar } from "./UsageParts";
+import { FeatureBadges, objectsText, QuotaBar } from "./UsageParts";
 
 const FILTER_FROM = 10;
 
@@ -104,7 +105,7 @@ function BucketTable({ buckets, usage }: { buckets: Bucket[]; usage?: Map<string
         {buckets.map(({ name, createdMs, viewOf }) => {
           const view = views.get(name);
           const used = viewOf ? undefined : usage?.get(name);
-          const Icon = viewOf ? IconHistory : IconBucket;
+          const Icon = viewOf ? IconHistory : used?.fork ? IconGitFork : IconBucket;
           return (
             <Table.Tr key={name}>
               <Table.Td>
@@ -114,6 +115,11 @@ function BucketTable({ buckets, usage }: { buckets: Bucket[]; usage?: Map<string
                     <Name>{name}</Name>
                   </Text>
                   {used && <FeatureBadges usage={used} />}
+                  {used?.fork && (
+                    <Text size="xs" c="dimmed" className="wrap">
+                      Fork of <ForkOrigin fork={used.fork} />
+                    </Text>
+                  )}
                   {viewOf && (
                     <>
                       <Badge color="blue">View</Badge>
@@ -128,7 +134,7 @@ function BucketTable({ buckets, usage }: { buckets: Bucket[]; usage?: Map<string
               {usage && (
                 <>
                   <Table.Td className="fit-cell" ta="right" visibleFrom="xs">
-                    {used && formatCount(used.objects)}
+                    {used && objectsText(used)}
                   </Table.Td>
                   <Table.Td className="fit-cell" ta="right" pl={{ sm: 40 }}>
                     {used && formatBytes(used.used_bytes)}

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Anchor, Group, Tabs, Text, useMatches } from "@mantine/core";
-import { IconFiles, IconRestore, IconSettings } from "@tabler/icons-react";
+import { Anchor, Button, Group, Tabs, Text, useMatches } from "@mantine/core";
+import { IconFiles, IconGitFork, IconRestore, IconSettings } from "@tabler/icons-react";
 import { Link, useNavigate, useParams, useSearchParams } from "react-router";
-import { formatBytes, formatCount, PageHeader } from "../ui";
+import { useSession } from "../api";
+import { formatBytes, PageHeader } from "../ui";
 import { Browser } from "./browse/Browser";
+import { openCreateFork } from "./history/CreateFork";
+import { ForkBanner } from "./history/Forks";
 import { ViewPage } from "./history/ViewPage";
 import { useMoment } from "./history/views";
 import { Name } from "./Name";
 import { type BucketTab, placeOf, tabPath } from "./paths";
-import { useUsage } from "./queries";
+import { useFork, useUsage } from "./queries";
 import { Settings } from "./settings/Settings";
-import { FeatureBadges } from "./UsageParts";
+import { FeatureBadges, objectsText } from "./UsageParts";
 import { DeletedTab } from "./undo/DeletedTab";
 
 const TABS = [
@@ -23,6 +26,7 @@ const TABS = [
 export function BucketPage({ tab }: { tab: BucketTab }) {
   const { bucket = "" } = useParams();
   const moment = useMoment(bucket);
+  const fork = useFork(bucket);
   const title = (
     <>
       <Anchor component={Link} to="/buckets" inherit c="dimmed" fw={400}>
@@ -37,6 +41,7 @@ export function BucketPage({ tab }: { tab: BucketTab }) {
   return (
     <>
       <PageHeader title={title}>{!moment && <Summary bucket={bucket} />}</PageHeader>
+      {fork && <ForkBanner fork={fork} />}
       {moment ? (
         <ViewPage key={bucket} name={bucket} moment={moment} />
       ) : (
@@ -47,14 +52,26 @@ export function BucketPage({ tab }: { tab: BucketTab }) {
 }
 
 function Summary({ bucket }: { bucket: string }) {
+  const admin = useSession().role === "admin";
   const usage = useUsage(bucket).data?.[0];
   if (!usage) return null;
   return (
     <Group gap={6}>
       <Text size="sm" c="dimmed" mr={4}>
-        {formatCount(usage.objects, "object")} · {formatBytes(usage.used_bytes)}
+        {objectsText(usage, "object")} · {formatBytes(usage.used_bytes)}
       </Text>
       <FeatureBadges usage={usage} />
+      {admin && !usage.fork && (
+        <Button
+          size="xs"
+          variant="default"
+          ml={4}
+          leftSection={<IconGitFork size={14} />}
+          onClick={() => openCreateFork(bucket)}
+        >
+          Fork…
+        </Button>
+      )}
     </Group>
   );
 }

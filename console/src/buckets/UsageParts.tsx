@@ -2,6 +2,12 @@
 
 import { Badge, Progress } from "@mantine/core";
 import type { Bucket } from "../api/admin_types";
+import { formatCount } from "../ui";
+
+/** The count of a fork omits what it inherits, and so must not stand alone. */
+export function objectsText({ objects, fork }: Bucket, noun?: string): string {
+  return formatCount(objects, noun) + (fork ? " + inherited" : "");
+}
 
 export function FeatureBadges({ usage }: { usage: Bucket }) {
   return (
@@ -9,6 +15,7 @@ export function FeatureBadges({ usage }: { usage: Bucket }) {
       {usage.public && <Badge color="red">Public</Badge>}
       {usage.versioning === "enabled" && <Badge>Versioned</Badge>}
       {usage.versioning === "suspended" && <Badge color="gray">Versioning suspended</Badge>}
+      {usage.forks.length > 0 && <Badge color="blue">{formatCount(usage.forks.length, "fork")}</Badge>}
       {usage.object_lock && <Badge color="grape">Object lock</Badge>}
       {usage.default_encryption && <Badge color="blue">Encrypted</Badge>}
     </>

@@ -2,7 +2,8 @@
 
 import { type QueryClient, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { callAdmin, useSession } from "../api";
-import { getVersioning } from "../s3/buckets";
+import type { Fork } from "../api/admin_types";
+import { getOrigin, getVersioning } from "../s3/buckets";
 import { getBucketLock } from "../s3/lock";
 
 /** The first element of every query key of these pages. */
@@ -34,6 +35,18 @@ export function useViews() {
     queryFn: async () => (await callAdmin("ListViews")).views,
     enabled: useSession().role !== "user",
   });
+}
+
+export function useOrigin(name: string) {
+  return useQuery({ queryKey: [BUCKETS, name, "origin"], queryFn: () => getOrigin(name) });
+}
+
+/** Absent if `name` is no fork. The role `user` learns only its parent. */
+export function useFork(name: string): Fork | undefined {
+  const usage = useUsage(name).data?.[0];
+  const parent = useOrigin(name).data?.parent;
+  if (usage) return usage.fork;
+  return parent ? { name, parent } : undefined;
 }
 
 export function versioningQuery(bucket: string) {

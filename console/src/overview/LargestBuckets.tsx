@@ -3,8 +3,9 @@
 import { Anchor, Group, Skeleton, Stack, Text } from "@mantine/core";
 import { Link } from "react-router";
 import { bucketPath } from "../buckets/paths";
+import { objectsText } from "../buckets/UsageParts";
 import { useLiveCall } from "../cluster/queries";
-import { ErrorAlert, formatBytes, formatCount, Panel } from "../ui";
+import { ErrorAlert, formatBytes, Panel } from "../ui";
 import { SpaceBar } from "./SpaceBar";
 import { dataParts, sumOf } from "./spaceParts";
 
@@ -35,14 +36,22 @@ export function LargestBuckets() {
         </Text>
       )}
       <Stack component="ul" gap="md" m={0} p={0} style={{ listStyle: "none" }}>
-        {largest.map(({ bucket: { name, objects }, parts, bytes }) => (
-          <li key={name}>
+        {largest.map(({ bucket, parts, bytes }) => (
+          <li key={bucket.name}>
             <Group gap="xs" wrap="nowrap" align="baseline" mb={6}>
-              <Anchor component={Link} to={bucketPath(name)} size="sm" fw={500} c="inherit" title={name} truncate>
-                {name}
+              <Anchor
+                component={Link}
+                to={bucketPath(bucket.name)}
+                size="sm"
+                fw={500}
+                c="inherit"
+                title={bucket.name}
+                truncate
+              >
+                {bucket.name}
               </Anchor>
               <Text size="xs" c="dimmed" flex="1 0 auto">
-                {formatCount(objects, "object")}
+                {objectsText(bucket, "object")}
               </Text>
               <Text size="sm" flex="none">
                 {formatBytes(bytes)}

@@ -8,8 +8,9 @@ import { Choice } from "../access/forms/Choice";
 import { DialogButtons } from "../access/forms/DialogButtons";
 import { Form } from "../access/forms/Form";
 import { Loaded } from "../access/forms/Loaded";
-import { useBucketNames } from "../access/queries";
+import { useBucketNames, without } from "../access/queries";
 import { callAdmin } from "../api";
+import { useUsage } from "../buckets/queries";
 import { notifyWarnings } from "../ui";
 import { openDestination } from "./DestinationForm";
 import { useDestinations, useReplicationChange, useRules } from "./queries";
@@ -46,7 +47,8 @@ function AddRule({ bucket }: { bucket?: string }) {
 }
 
 function BucketChoice(props: { value: string; onChange: (bucket: string) => void }) {
-  const names = useBucketNames().data ?? [];
+  const forks = useUsage().data?.flatMap(({ name, fork }) => (fork ? name : []));
+  const names = without(useBucketNames().data ?? [], forks ?? []);
   return <Choice label="Bucket" data={[{ value: ALL, label: "All buckets, also later ones" }, ...names]} {...props} />;
 }
 

@@ -25,12 +25,12 @@ export async function listBuckets(): Promise<Bucket[]> {
   }));
 }
 
-/** What `name` shows, or null if it is no view. */
-export async function getMoment(name: string): Promise<Moment | null> {
+/** What `name` shows if it is a view, and its parent if it is a fork. */
+export async function getOrigin(name: string): Promise<{ moment?: Moment; parent?: string }> {
   const { headers } = await request("HEAD", { bucket: name });
   const [bucket, time, snapshot] = ["of", "at-ms", "snapshot"].map((part) => headers.get(`x-amz-ballast-view-${part}`));
-  if (!bucket) return null;
-  return snapshot ? { bucket, snapshot } : { bucket, at_unix_ms: Number(time) };
+  if (!bucket) return { parent: headers.get("x-tigris-fork-source-bucket") ?? undefined };
+  return { moment: snapshot ? { bucket, snapshot } : { bucket, at_unix_ms: Number(time) } };
 }
 
 export async function createBucket(bucket: string, objectLock: boolean): Promise<void> {

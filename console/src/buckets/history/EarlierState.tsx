@@ -8,13 +8,15 @@ import { Form } from "../../access/forms/Form";
 import { useSession } from "../../api";
 import { ErrorAlert, localTime, Panel } from "../../ui";
 import { bucketPath } from "../paths";
+import { useFork } from "../queries";
 import { openRewind } from "../undo/Rewind";
 import { TimeField } from "./TimeField";
 import { viewNameAt } from "./views";
 
-/** Only a bucket that is or was `versioned` can be browsed. */
-export function EarlierState({ bucket, versioned }: { bucket: string; versioned: boolean }) {
+/** A bucket `hasViews`, and can be browsed, if it is or was versioned and is no fork. */
+export function EarlierState({ bucket, hasViews }: { bucket: string; hasViews: boolean }) {
   const { role } = useSession();
+  const fork = useFork(bucket);
   const navigate = useNavigate();
   const [time, setTime] = useState(() => localTime(Date.now()));
   const unixMs = Date.parse(time);
@@ -27,15 +29,15 @@ export function EarlierState({ bucket, versioned }: { bucket: string; versioned:
   const rewind = () => openRewind({ bucket, at_unix_ms: unixMs || undefined });
   return (
     <Panel title="Earlier state">
-      <Form onSubmit={versioned ? browse.mutate : rewind}>
+      <Form onSubmit={hasViews ? browse.mutate : rewind}>
         <Text size="sm" c="dimmed">
-          {versioned
+          {hasViews
             ? "The bucket as it was, without the versions that were deleted permanently since then."
-            : "Return the bucket, or a prefix, to its state at a time within the undo window."}
+            : `Return the bucket, or a prefix, to its state at ${fork ? "an earlier time" : "a time within the undo window"}.`}
         </Text>
         <TimeField label="Time" required withAsterisk={false} value={time} onChange={setTime} />
         <Group gap="xs">
-          {versioned && (
+          {hasViews && (
             <Button type="submit" size="xs" variant="default">
               Browse
             </Button>

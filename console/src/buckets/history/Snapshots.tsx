@@ -17,6 +17,8 @@ import { confirm, ErrorAlert, formatBytes, formatCount, formatExactTime, Panel }
 import { bucketPath } from "../paths";
 import { BUCKETS, useChange, useViews } from "../queries";
 import { openRewind } from "../undo/Rewind";
+import { openCreateFork } from "./CreateFork";
+import { BucketLink } from "./Forks";
 
 export function Snapshots({ bucket }: { bucket: string }) {
   const admin = useSession().role === "admin";
@@ -43,6 +45,11 @@ export function Snapshots({ bucket }: { bucket: string }) {
         <Text size="xs" c="dimmed">
           {formatExactTime(snapshot.created_unix_ms)}
         </Text>
+        {snapshot.fork && (
+          <Text size="xs" c="dimmed">
+            Kept for the fork <BucketLink name={snapshot.fork} />
+          </Text>
+        )}
       </Table.Td>
       <Table.Td className="fit-cell" ta="right">
         {formatBytes(snapshot.held_bytes)}
@@ -53,9 +60,12 @@ export function Snapshots({ bucket }: { bucket: string }) {
       {admin && (
         <RowMenu name={snapshot.name}>
           <Menu.Item onClick={() => openRewind({ bucket, snapshot: snapshot.name })}>Rewind to it…</Menu.Item>
-          <Menu.Item color="red" onClick={() => remove(snapshot)}>
-            Remove
-          </Menu.Item>
+          <Menu.Item onClick={() => openCreateFork(bucket, snapshot.name)}>Fork…</Menu.Item>
+          {!snapshot.fork && (
+            <Menu.Item color="red" onClick={() => remove(snapshot)}>
+              Remove
+            </Menu.Item>
+          )}
         </RowMenu>
       )}
     </Table.Tr>
@@ -80,7 +90,7 @@ export function Snapshots({ bucket }: { bucket: string }) {
       <ErrorAlert error={removal.error} />
       <Loaded query={snapshots}>
         {(all) => (
-          <Paged items={all} plural="snapshots" textsOf={({ name }) => [name]}>
+          <Paged items={all} plural="snapshots" textsOf={({ name, fork }) => [name, fork]}>
             {(shown) => (
               <Table aria-label="Snapshots" horizontalSpacing={4}>
                 <Table.Thead>

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { useQuery } from "@tanstack/react-query";
-import { getMoment, type Moment } from "../../s3/buckets";
+import type { Moment } from "../../s3/buckets";
 import { formatExactTime } from "../../ui";
-import { BUCKETS, useViews } from "../queries";
+import { useOrigin, useViews } from "../queries";
 
 /** The bucket name under which S3 shows `bucket` as of a whole second. */
 export function viewNameAt(bucket: string, unixMs: number): string {
@@ -30,9 +29,9 @@ function momentOfName(name: string): Moment | undefined {
 /** What `name` shows, if it is a view. */
 export function useMoment(name: string): Moment | undefined {
   const listed = useViews().data?.find((view) => view.name === name);
-  const { data } = useQuery({ queryKey: [BUCKETS, name, "moment"], queryFn: () => getMoment(name) });
+  const { data } = useOrigin(name);
   // The request fails for an orphaned view, and for a key that may list only a prefix.
-  return data === undefined ? (listed ?? momentOfName(name)) : (data ?? undefined);
+  return data === undefined ? (listed ?? momentOfName(name)) : data.moment;
 }
 
 export function momentText({ at_unix_ms, snapshot }: Omit<Moment, "bucket">): string {

@@ -5,12 +5,13 @@ import { useNavigate } from "react-router";
 import { deleteBucket } from "../../s3/buckets";
 import { confirm, ErrorAlert, Panel } from "../../ui";
 import { openDelete } from "../DeleteDialog";
-import { useChange } from "../queries";
+import { useChange, useUsage } from "../queries";
 import { useUndoNotice } from "../undo/window";
 
 export function DeleteBucket({ bucket }: { bucket: string }) {
   const navigate = useNavigate();
   const notice = useUndoNotice(bucket);
+  const hasForks = Boolean(useUsage(bucket).data?.[0]?.forks.length);
   const remove = useChange(async () => {
     await deleteBucket(bucket);
     navigate("/buckets");
@@ -23,6 +24,7 @@ export function DeleteBucket({ bucket }: { bucket: string }) {
     <Panel title="Delete">
       <Text size="sm" c="dimmed" mb="sm">
         A bucket can be deleted only when it has no objects and no versions.
+        {hasForks && " Remove or detach its forks first."}
       </Text>
       <ErrorAlert error={remove.error} />
       <Group gap="xs">
@@ -34,7 +36,7 @@ export function DeleteBucket({ bucket }: { bucket: string }) {
         >
           Empty bucket
         </Button>
-        <Button size="xs" variant="outline" color="red" loading={remove.isPending} onClick={ask}>
+        <Button size="xs" variant="outline" color="red" disabled={hasForks} loading={remove.isPending} onClick={ask}>
           Delete bucket
         </Button>
       </Group>

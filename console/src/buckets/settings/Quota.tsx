@@ -36,7 +36,7 @@ function QuotaForm({ usage }: { usage: Bucket }) {
     <Stack gap="sm">
       <Facts
         facts={{
-          Objects: part(usage.objects, usage.object_bytes),
+          Objects: part(usage.objects, usage.object_bytes) + (usage.fork ? " + inherited" : ""),
           "Earlier versions": usage.noncurrent_versions > 0 && part(usage.noncurrent_versions, usage.noncurrent_bytes),
           "Incomplete uploads": usage.uploads > 0 && part(usage.uploads, usage.upload_bytes),
           Used: formatBytes(usage.used_bytes) + limit,

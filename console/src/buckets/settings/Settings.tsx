@@ -5,6 +5,8 @@ import { type ReactNode, useId } from "react";
 import { useSession } from "../../api";
 import { Rules } from "../../replication/Rules";
 import { Panel } from "../../ui";
+import { Forks } from "../history/Forks";
+import { useFork } from "../queries";
 import { TagEditor } from "../TagEditor";
 import { UndoWindow } from "../undo/UndoWindow";
 import { Acl } from "./Acl";
@@ -26,7 +28,7 @@ import { Website } from "./Website";
 /** Forms, by the names that catalog/documents/setting_table.cc gives their settings. */
 type Column = Record<string, ReactNode>;
 
-function sectionsOf(bucket: string, adminApi: boolean): Record<string, Column[]> {
+function sectionsOf(bucket: string, adminApi: boolean, isFork: boolean): Record<string, Column[]> {
   return {
     General: [
       {
@@ -36,6 +38,7 @@ function sectionsOf(bucket: string, adminApi: boolean): Record<string, Column[]>
             <TagEditor resource={{ bucket }} />
           </Panel>
         ),
+        fork: adminApi && !isFork && <Forks bucket={bucket} />,
       },
       {
         "rate limits": adminApi && <Limits bucket={bucket} />,
@@ -50,7 +53,7 @@ function sectionsOf(bucket: string, adminApi: boolean): Record<string, Column[]>
       {
         "object lock": <LockDefault bucket={bucket} />,
         "default encryption": <Encryption bucket={bucket} />,
-        replication: adminApi && <Rules title="Replication" bucket={bucket} />,
+        replication: adminApi && !isFork && <Rules title="Replication" bucket={bucket} />,
       },
     ],
     Automation: [{ lifecycle: <Lifecycle bucket={bucket} /> }, { notifications: <EventRules bucket={bucket} /> }],
@@ -77,7 +80,8 @@ function sectionsOf(bucket: string, adminApi: boolean): Record<string, Column[]>
 export function Settings({ bucket }: { bucket: string }) {
   const { role, read_only } = useSession();
   const id = useId();
-  const sections = Object.entries(sectionsOf(bucket, role !== "user"));
+  const fork = useFork(bucket);
+  const sections = Object.entries(sectionsOf(bucket, role !== "user", fork !== undefined));
   const column = (forms: Column, index: number) => (
     <Stack key={index} miw={0}>
       {Object.entries(forms).map(

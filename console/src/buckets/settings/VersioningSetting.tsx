@@ -7,7 +7,7 @@ import { useSession } from "../../api";
 import { putVersioning } from "../../s3/buckets";
 import type { Stated } from "../../s3/request";
 import { confirm, ErrorAlert, Panel } from "../../ui";
-import { useBucketLock, useChange, versioningQuery } from "../queries";
+import { useBucketLock, useChange, useFork, useUsage, versioningQuery } from "../queries";
 
 const DESCRIPTIONS = {
   Off: "Off. Objects that are replaced or deleted are lost once the undo window has passed.",
@@ -19,6 +19,9 @@ export function VersioningSetting({ bucket }: { bucket: string }) {
   const { read_only } = useSession();
   const versioning = useQuery(versioningQuery(bucket));
   const locked = useBucketLock(bucket).data?.enabled;
+  const fork = useFork(bucket);
+  const hasForks = useUsage(bucket).data?.[0]?.forks.length;
+  const requiredBy = locked ? "object lock" : fork || hasForks ? "a fork" : undefined;
   const change = useChange(([edited, enable]: [Stated, boolean]) =>
     putVersioning(bucket, edited, enable ? "Enabled" : "Suspended"),
   );
@@ -33,9 +36,9 @@ export function VersioningSetting({ bucket }: { bucket: string }) {
         {({ status, ...edited }) => (
           <Switch
             label="Keep versions"
-            description={locked ? "Enabled, as object lock requires." : DESCRIPTIONS[status]}
+            description={requiredBy ? `Enabled, as ${requiredBy} requires.` : DESCRIPTIONS[status]}
             checked={status === "Enabled"}
-            disabled={read_only || locked}
+            disabled={read_only || requiredBy !== undefined}
             onChange={(event) => toggle(edited, event.target.checked)}
           />
         )}

@@ -5,7 +5,7 @@ import { useSession } from "../../api";
 import { EarlierState } from "../history/EarlierState";
 import { ListedViews } from "../history/ListedViews";
 import { Snapshots } from "../history/Snapshots";
-import { useMayHaveVersions } from "../queries";
+import { useFork, useMayHaveVersions } from "../queries";
 import { DeletedObjects } from "./DeletedObjects";
 import { UndoWindow } from "./UndoWindow";
 
@@ -13,6 +13,8 @@ import { UndoWindow } from "./UndoWindow";
 export function DeletedTab({ bucket }: { bucket: string }) {
   const { role } = useSession();
   const versioned = useMayHaveVersions(bucket);
+  const fork = useFork(bucket);
+  const hasViews = versioned && !fork;
   return (
     <Grid>
       <Grid.Col span={{ base: 12, md: 7 }}>
@@ -20,8 +22,8 @@ export function DeletedTab({ bucket }: { bucket: string }) {
       </Grid.Col>
       <Grid.Col span={{ base: 12, md: 5 }}>
         <Stack>
-          {(versioned || role === "admin") && <EarlierState bucket={bucket} versioned={versioned} />}
-          {versioned && role !== "user" && (
+          {(hasViews || role === "admin") && <EarlierState bucket={bucket} hasViews={hasViews} />}
+          {hasViews && role !== "user" && (
             <Stack data-setting="snapshots and views">
               <Snapshots bucket={bucket} />
               <ListedViews bucket={bucket} />
