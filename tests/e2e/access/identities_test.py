@@ -173,7 +173,8 @@ class IdentitiesTest(AdminCase):
              "RotateKeys", "Secure", "ReturnFromCopy", "RunSwitchStep", "SwitchToCopy", "TakeOver", "ConfirmClock",
              "ConfirmCopy"},
         )
-        self.assertEqual(actions.pop("CreateBucket"), "s3:CreateBucket")  # judged once the request has been read
+        for name in ("CreateBucket", "CreateFork"):
+            self.assertEqual(actions.pop(name), "s3:CreateBucket")  # judged once the request has been read
         for number, allowed in enumerate(("admin:*", "kms:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):
             self.ok(self.root, "PutNamedPolicy", name=f"policy{number}", policy=admin_policy(allowed))
             caller = self.user(f"user{number}", f"policy{number}")

@@ -6,8 +6,8 @@ import unittest
 
 from access_case import AccessCase, policy, statement
 from cluster_case import poll_until
-from backdating import backdated
 from s3_errors import error_code
+from versioned_buckets import backdated
 
 
 class VersionRightsTest(AccessCase):

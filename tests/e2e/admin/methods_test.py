@@ -132,6 +132,8 @@ def scenario(disk, public_key, empty_unix_ms):
         ("AddView", {"name": "earlier", "bucket": "files", "snapshot": "empty"}),
         ("ListViews", {}),
         ("RemoveView", {"name": "earlier"}),
+        ("CreateFork", {"name": "trial", "parent": "files", "snapshot": "empty"}),
+        ("DetachFork", {"bucket": "trial"}),
         ("RemoveSnapshot", {"bucket": "files", "name": "empty"}),
         ("AddWebhook", {"name": "hook", "url": f"http://127.0.0.1:1/{TOKEN}", "token": TOKEN}),
         ("ListWebhooks", {}),

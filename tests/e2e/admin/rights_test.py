@@ -78,7 +78,7 @@ ADMINISTRATOR_ONLY = {
     "DrainPoolServers",
     "UndrainPoolServers",
 }
-BY_S3 = {"CreateBucket"}  # authorized by S3's rules, after the request was read
+BY_S3 = {"CreateBucket", "CreateFork"}  # authorized by S3's rules, after the request was read
 REMOTE = ALL - {"AddDisk"}
 
 

@@ -3,10 +3,10 @@
 
 import unittest
 
-from backdating import backdated
 from cluster_case import full_only, poll_until
 from disk_case import KEY, SECRET, DiskCase
 from store_case import BALLASTD
+from versioned_buckets import backdated
 from wrong_clock import needs_wrong_clock, shifted
 
 SWEEPS = ("--lifecycle-interval", "200ms")

@@ -6,9 +6,9 @@ import datetime
 import time
 import unittest
 
-from backdating import backdated
 from cluster_case import poll_until
 from s3_errors import error_code
+from versioned_buckets import backdated
 from versions_case import CHUNKED, VersionsCase
 
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)

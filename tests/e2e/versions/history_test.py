@@ -7,9 +7,9 @@ import unittest
 from cluster_case import poll_until, scaled
 from cluster_groups import ClusterGroups
 from endpoints_case import ENDPOINTS
-from backdating import backdated
 from system_records import fields_of
 from undo_case import UndoCase
+from versioned_buckets import backdated
 from versions_case import CHUNKED
 from wrong_clock import needs_wrong_clock, shifted
 

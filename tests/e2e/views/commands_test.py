@@ -3,9 +3,9 @@
 
 import unittest
 
-from backdating import backdated
 from cluster_case import poll_until
 from store_case import BALLASTD, StoreCase
+from versioned_buckets import backdated
 from views_case import CHUNKED, ViewsCase, moment, refusal, time_text
 
 
