@@ -27,6 +27,7 @@ from local_cluster import ClusterError, poll_until  # noqa: E402
 from clients import Client, Workload  # noqa: E402
 from disks import Disks  # noqa: E402
 from faults import KINDS, Skip, plan  # noqa: E402
+from fork_client import ForkClient  # noqa: E402
 from world import ChaosCluster, Journal  # noqa: E402
 
 MIB = 1 << 20
@@ -56,7 +57,7 @@ class Chaos:
         self.workload = workload
         self.journal = journal
         self.disks = Disks(cluster, lambda: not any(name.startswith(("master", "shardctl"))
-                                                  for name in self._claims))
+                                                    for name in self._claims))
         self.counts = collections.Counter()
         self.skipped = collections.Counter()
         self.ended = collections.Counter()
@@ -293,7 +294,7 @@ def options():
     parser.add_argument("--seed", type=int, help="of the schedule of faults; default: any")
     parser.add_argument("--masters", type=int, default=3, choices=(1, 3, 5),
                         help="masters, and as many shard controllers, default 3")
-    parser.add_argument("--clients", type=int, default=3, help="default 3")
+    parser.add_argument("--clients", type=int, default=3, help="besides the one that uses forks, default 3")
     parser.add_argument("--pause", type=float, default=0.2,
                         help="mean seconds between two calls of a client, default 0.2")
     parser.add_argument("--gap", type=float, default=3,
@@ -328,6 +329,7 @@ def main():
     workload = Workload(cluster, journal, arguments.seed)
     chaos = Chaos(cluster, workload, journal)
     clients = [Client(workload, number, arguments.pause) for number in range(arguments.clients)]
+    clients.append(ForkClient(workload, arguments.clients, arguments.pause / 4))
     try:
         cluster.start(servers=SERVERS, shards=16, settings=SETTINGS, timeout=120,
                       masters=arguments.masters)

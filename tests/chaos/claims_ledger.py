@@ -21,7 +21,7 @@ UNDONE = "undone"  # has an undo window of its own, which no full disk ends
 SETTINGS = {"scrub_days": 9, "repair_total_mbps": 90_000, "rebalance_total_mbps": 80_000, "draft_expiry_ms": 7_000_000}
 # For each kind there is a method Ledger._write_KIND.
 KINDS = ("key", "setting", "bucket", "inline", "deleted", "replaced", "versions", "multipart", "encrypted", "file",
-         "large", "packed", "copied")
+         "large", "packed", "copied", "forked")
 UNDO_KINDS = ("undeletable", "overwritten")
 
 
@@ -60,13 +60,31 @@ def get(machine, path, query=None):
     return None if response.status == 404 else response.body
 
 
-def undelete(machine, key, **fields):
-    """Can be repeated."""
-    body = send(machine, "POST", "/.ballast/admin/v1/Undelete", headers={"Content-Type": "application/json"},
-                body=json.dumps({"target": key, "exact": True, **fields})).body
+def admin_stream(machine, method, **fields):
+    body = send(machine, "POST", f"/.ballast/admin/v1/{method}", headers={"Content-Type": "application/json"},
+                body=json.dumps(fields)).body
     for line in map(json.loads, body.splitlines()):
         if error := line.get("error") or line.get("result", {}).get("change", {}).get("error"):
-            raise RequestError(503, f"undelete: {error}")
+            raise RequestError(503, f"{method}: {error}")
+
+
+def undelete(machine, key, **fields):
+    """Can be repeated."""
+    admin_stream(machine, "Undelete", target=key, exact=True, **fields)
+
+
+def create_versioned(machine, bucket):
+    """Can be repeated."""
+    send(machine, "PUT", f"/{bucket}", accept=[409])
+    send(machine, "PUT", f"/{bucket}", query="versioning",
+         body="<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+
+
+def holds(machine, bucket, objects):
+    """Whether the bucket lists and returns exactly these objects, in which None stands for a deleted one."""
+    listing = get(machine, f"/{bucket}", "list-type=2") or b""
+    return (re.findall("<Key>(.*?)</Key>", listing.decode()) == sorted(key for key in objects if objects[key]) and
+            all(get(machine, f"/{bucket}/{key}") == data for key, data in objects.items()))
 
 
 class Entry(NamedTuple):
@@ -109,9 +127,7 @@ class Ledger:
     def create_buckets(machine):
         send(machine, "PUT", f"/{UNDONE}", accept=[409])
         admin(machine, "SetUndoWindow", bucket=UNDONE, window="1d")
-        send(machine, "PUT", f"/{VERSIONED}", accept=[409])
-        send(machine, "PUT", f"/{VERSIONED}", query="versioning",
-             body="<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+        create_versioned(machine, VERSIONED)
 
     def write(self, machine, stage, kind):
         """Returns whether it was acknowledged."""
@@ -179,6 +195,39 @@ class Ledger:
         self.record(machine, path[1:], lambda reader: get(reader, path) == data)
         if renames:
             send(machine, "DELETE", f"/{BUCKET}/{source}")
+
+    def _write_forked(self, machine, name, rng):
+        """Changes both sides. The fork then stays, is removed, or is detached and loses its parent."""
+        def write(bucket, key, size):
+            objects[bucket][key] = mixed(rng.randbytes(size))
+            return send(machine, "PUT", f"/{bucket}/{key}", body=objects[bucket][key]).headers["x-amz-version-id"]
+
+        def delete(bucket, key, query=None):
+            objects[bucket][key] = None
+            return send(machine, "DELETE", f"/{bucket}/{key}", query=query).headers["x-amz-version-id"]
+
+        def record(bucket):
+            self.record(machine, bucket, lambda reader: holds(reader, bucket, objects[bucket]))
+
+        parent, end = f"{name}-parent", rng.choice(("stays", "stays", "removed", "detached"))
+        objects = {parent: {}}
+        create_versioned(machine, parent)
+        sizes = {"held": rng.choice((70_000, 1_200_000, 4_300_000)), "inline": 100, "deleted": 100}
+        versions = [(key, write(parent, key, size)) for key, size in sizes.items()]
+        send(machine, "PUT", f"/{name}", headers={"x-tigris-fork-source-bucket": parent})
+        objects[name] = dict(objects[parent])
+        versions += [("held", delete(parent, "held")), ("inline", write(parent, "inline", 200))]
+        write(name, "own", 30_000)
+        delete(name, "deleted", rng.choice((None, {"versionId": "null"})))
+        for bucket in {"stays": (parent, name), "removed": (parent,), "detached": (name,)}[end]:
+            record(bucket)
+        if end == "removed":
+            admin(machine, "RemoveBucket", bucket=name, force=True)
+            self.record(machine, name, lambda reader: get(reader, f"/{name}", "list-type=2") is None)
+        elif end == "detached":
+            admin_stream(machine, "DetachFork", bucket=name)
+            for key, version in versions:
+                delete(parent, key, {"versionId": version})
 
     def _write_file(self, machine, name, rng):
         file = rng.choice(self._files)

@@ -61,6 +61,20 @@ class Key:
                 self.may_be = [*self.may_be, value]
                 self.resting = True
 
+    def forked(self, name):
+        """The key of a new fork. No write may be under way."""
+        key = Key(name)
+        with self._lock:
+            key.may_be, key.history, key.resting = list(self.may_be), list(self.history), self.resting
+        return key
+
+    def retire(self):
+        """Its versions are about to be removed, so a late read may return any of them."""
+        with self._lock:
+            self._trying = [None, *self.history]
+            for seen in self._readers:
+                seen.extend(self._trying)
+
     def begin_read(self):
         """What the read that begins now may return; grows while it lasts."""
         with self._lock:
@@ -91,7 +105,7 @@ class Workload:
         self.cluster = cluster
         self.journal = journal
         self.seed = seed
-        self.keys = []
+        self.keys = []  # replaced, never changed, so that it can be read without the lock
         self.stop = threading.Event()
         self.operations = collections.Counter()
         self.errors = collections.Counter()
@@ -105,6 +119,16 @@ class Workload:
         with self._lock:
             self.violations.append(text)
 
+    def add_keys(self, *keys):
+        with self._lock:
+            self.keys = [*self.keys, *keys]
+
+    def retire_keys(self, *keys):
+        with self._lock:
+            self.keys = [key for key in self.keys if key not in keys]
+        for key in keys:
+            key.retire()
+
     def new_value(self, size):
         with self._lock:
             self._values += 1
@@ -113,7 +137,7 @@ class Workload:
     def call(self, verb, *arguments, data=None, kill_after=None):
         """Runs `ballast`. Code None: it was killed, by us."""
         command = [self.cluster.binaries / "ballast", "--quiet", "--timeout", f"{CALL_SECONDS}s",
-                   *([] if verb == "get" else ["--json"]), verb, *arguments]
+                   *([] if verb == "get" else ["--json"]), *verb.split(), *arguments]
         begin = time.monotonic()
         child = subprocess.Popen(command, env=self.cluster.environment(), stdout=subprocess.PIPE,
                                  stdin=subprocess.PIPE if data is not None else subprocess.DEVNULL,
@@ -198,13 +222,19 @@ class Client(threading.Thread):
         self.made = 0
 
     def run(self):
-        work = [(self.put, 6), (self.get, 8), (self.copy, 1), (self.remove, 2)]
         try:
-            while not self.workload.stop.wait(self.rng.uniform(0, 2 * self.pause)):
-                self.rng.choices([do for do, _ in work], [weight for _, weight in work])[0]()
+            for step in self.steps():
+                if self.workload.stop.wait(self.rng.uniform(0, 2 * self.pause)):
+                    return
+                step()
         except Exception as error:  # a client that died unnoticed would prove nothing
             self.workload.violation(f"{self.name} failed: {error!r}")
             raise
+
+    def steps(self):
+        """Functions without end. The next one is chosen after the last has returned."""
+        while True:
+            yield self.rng.choices((self.put, self.get, self.copy, self.remove), (6, 8, 1, 2))[0]
 
     def key(self):
         """One that may be written: now and then a new one."""
@@ -213,7 +243,7 @@ class Client(threading.Thread):
             self.made += 1
             key = Key(f"{self.name}/{self.made}")
             self.keys.append(key)
-            self.workload.keys.append(key)
+            self.workload.add_keys(key)
             return key
         return self.rng.choice(mine)
 
@@ -238,10 +268,13 @@ class Client(threading.Thread):
             key.end_write(False)
 
     def put(self):
-        key, value = self.key(), self.workload.new_value(self.size())
+        self.put_key(self.key())
+
+    def put_key(self, key):
+        value = self.workload.new_value(self.size())
         # Some clients do not live to hear the answer.
         kill_after = self.rng.uniform(0.01, 0.3) if self.rng.random() < 0.03 else None
-        self.write(key, value, "put", "-", key.name, "--chunk-size", str(CHUNK_BYTES),
+        self.write(key, value, "put", "-", key.name, "--no-bucket", "--chunk-size", str(CHUNK_BYTES),
                    data=value.data(), kill_after=kill_after)
 
     def get(self):
@@ -254,7 +287,7 @@ class Client(threading.Thread):
         if sources:
             source, key = self.rng.choice(sources), self.key()
             if key is not source:
-                self.write(key, source.may_be[0], "cp", source.name, key.name)
+                self.write(key, source.may_be[0], "cp", source.name, key.name, "--no-bucket")
 
     def remove(self):
         keys = [key for key in self.keys if not key.resting and key.may_be != [None]]
