@@ -112,6 +112,12 @@ bench_features() {
   run_script s3/features.py "$@"
 }
 
+bench_forks() {
+  unpack_wrk
+  build_unless_given ballast ballastd
+  run_script erasure/fork_rates.py "$@"
+}
+
 bench_gateway() {
   build_programs gateway
   run_script cluster/gateway.py "$@"
