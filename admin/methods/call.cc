@@ -17,11 +17,11 @@ namespace {
 
 // The methods that change records which a copy receives.
 constexpr absl::string_view kFencedMethods[] = {
-    "AssignBucket",     "AttachPolicies", "CreateBucket",    "CreateUser",
-    "ImportIdentities", "PutNamedPolicy", "PutUserGroup",    "RemoveNamedPolicy",
-    "RemovePolicy",     "RemoveUser",     "RemoveUserGroup", "SetBucketCompression",
-    "SetBucketLimits",  "SetPolicy",      "SetQuota",        "SetUndoWindow",
-    "SetUserLimits",    "UpdateUser"};
+    "AssignBucket",         "AttachPolicies",   "CreateBucket",   "CreateFork",
+    "CreateUser",           "ImportIdentities", "PutNamedPolicy", "PutUserGroup",
+    "RemoveNamedPolicy",    "RemovePolicy",     "RemoveUser",     "RemoveUserGroup",
+    "SetBucketCompression", "SetBucketLimits",  "SetPolicy",      "SetQuota",
+    "SetUndoWindow",        "SetUserLimits",    "UpdateUser"};
 
 // For the write fence. After a switch, an administrator can still revoke keys and create the store's own.
 v1::Writer WriterOfMethod(const Call& call, const Message& request) {

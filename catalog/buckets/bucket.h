@@ -80,6 +80,8 @@ struct Bucket {
   // Stored: "on", "off" or "default"; empty if it never was set. Needs ChangeRules.
   std::string compression = "";
   std::string fork = "";  // stored: JSON, see forks.h; empty: it is none
+  // Stored. It was a fork of this bucket, and lost what it inherited when it was to be deleted.
+  std::string former_parent = "";
 
   RateLimits limits() const { return {requests_per_second, bytes_per_second}; }
 };

@@ -266,7 +266,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
   return Contended();
 }
 
-absl::Status Buckets::CheckEmpty(const std::string& name, absl::string_view advice) {
+absl::Status Buckets::CheckEmpty(const std::string& name) {
   client::ListOptions list;
   list.prefix = name + "/";
   list.limit = 1;
@@ -276,7 +276,7 @@ absl::Status Buckets::CheckEmpty(const std::string& name, absl::string_view advi
              : MakeError(kBucketNotEmpty,
                          absl::StrCat("the bucket still has objects, versions or delete markers; "
                                       "delete them first ('ballast bucket usage ",
-                                      name, "' counts them)", advice));
+                                      name, "' counts them)"));
 }
 
 absl::Status Buckets::Delete(const std::string& name) {
@@ -286,8 +286,16 @@ absl::Status Buckets::Delete(const std::string& name) {
     if (!bucket.fork.empty()) {
       // An empty fork has lost all that it inherited, and no write can bring that back.
       RETURN_IF_ERROR(SettleRules(name).status());
-      RETURN_IF_ERROR(CheckEmpty(name, "; or run 'ballast bucket remove " + name + " --force'"));
-      RETURN_IF_ERROR(EndFork(*this, bucket));
+      const absl::Status empty = CheckEmpty(name);
+      if (ErrorOf(empty).name == kBucketNotEmpty.name) {
+        return MakeError(kBucketNotEmpty,
+                         absl::StrCat("the fork still has own or inherited objects, versions or "
+                                      "delete markers; delete them first, or run 'ballast bucket "
+                                      "remove ",
+                                      name, " --force'"));
+      }
+      RETURN_IF_ERROR(empty);
+      RETURN_IF_ERROR(EndFork(*this, bucket, ForkEnd::kDeleted));
       continue;
     }
     RETURN_IF_ERROR(CheckEmpty(name));

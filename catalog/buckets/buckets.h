@@ -113,7 +113,7 @@ class Buckets {
   absl::Status CheckGroupsTakeRules(const std::string& name);
   // STALE_WRITE_EPOCH: read the record again.
   absl::Status SendRules(const Bucket& bucket);
-  absl::Status CheckEmpty(const std::string& name, absl::string_view advice = "");
+  absl::Status CheckEmpty(const std::string& name);
   // Aborts the uploads of a deleted bucket, then removes its record.
   absl::Status Purge(const Bucket& deleted);
   void LearnEpoch(uint64_t epoch);

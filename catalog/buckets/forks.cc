@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/documents/object_lock.h"
+#include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/records/records.h"
 #include "catalog/records/storage.h"
@@ -47,12 +48,21 @@ absl::Status ReleaseSnapshot(Buckets& buckets, const std::string& parent, uint64
   return ErrorOf(status).name == kNoSuchBucket.name ? absl::OkStatus() : status;
 }
 
-// A repeated request finds its fork.
-absl::StatusOr<Bucket> UnlessOtherBucket(Bucket found, const Bucket& fresh, const ViewName& of) {
-  ASSIGN_OR_RETURN(const std::optional<Fork> fork, ForkOf(found));
-  if (fork.has_value() && !fork->ending && fork->of == of) return found;
+absl::Status NameTaken(const Bucket& found, const Bucket& fresh) {
   return MakeError(OwnerOf(found) == OwnerOf(fresh) ? kBucketAlreadyOwned : kBucketAlreadyExists,
-                   absl::StrCat("the name '", found.name, "' is taken, and not by this fork"));
+                   absl::StrCat("the name '", found.name, "' is taken; a fork needs a new one"));
+}
+
+// Imported and replicated versions can be older than their bucket.
+absl::Status CheckExistedAt(client::Client& client, const Bucket& parent, uint64_t unix_ms) {
+  if (unix_ms == 0 || unix_ms >= parent.created_unix_ms) return absl::OkStatus();
+  client::ListOptions list{parent.name + "/", "", "", 1};
+  list.as_of.emplace().set_unix_ms(unix_ms);
+  ASSIGN_OR_RETURN(const client::ListResult page, client.List(list));
+  if (!page.objects.empty()) return absl::OkStatus();
+  return MakeError(kInvalidArgument,
+                   absl::StrCat("the time is before '", parent.name, "' was created (",
+                                XmlDate(parent.created_unix_ms), ") and before all its objects"));
 }
 
 }  // namespace
@@ -81,11 +91,14 @@ absl::StatusOr<Bucket> CreateFork(client::Client& client, Buckets& buckets, Buck
                                   const Bucket& parent, const ViewName& of) {
   RETURN_IF_ERROR(CheckBucketName(fresh.name));
   absl::StatusOr<Bucket> found = buckets.FindRecord(fresh.name, Freshness::kCurrent);
+  // An interrupted creation may not have sent its rules.
   if (found.ok() && found->view.empty()) found = buckets.SettleRules(fresh.name);
-  if (found.ok()) return UnlessOtherBucket(*std::move(found), fresh, of);
+  if (found.ok()) return NameTaken(*found, fresh);
   if (ErrorOf(found.status()).name != kNoSuchBucket.name) return found;
   RETURN_IF_ERROR(CheckNewBucketName(fresh.name));
   RETURN_IF_ERROR(client::CheckRecordLevel(client, kForksLevel, nullptr));
+  RETURN_IF_ERROR(CheckNoFork(parent, "it cannot be forked"));
+  RETURN_IF_ERROR(CheckExistedAt(client, parent, of.at_unix_ms));
   // The shards must know a snapshot that the new one is like.
   if (parent.rules_pending) RETURN_IF_ERROR(buckets.SettleRules(parent.name).status());
 
@@ -93,13 +106,13 @@ absl::StatusOr<Bucket> CreateFork(client::Client& client, Buckets& buckets, Buck
   RETURN_IF_ERROR(buckets.ChangeRules(parent.name, [&](Bucket& current) -> absl::Status {
     if (current.created_unix_ms != parent.created_unix_ms)
       return MakeError(kOperationAborted, "the parent was created again; try again");
-    RETURN_IF_ERROR(CheckNoFork(current, "it cannot be forked"));
     if (current.versioning != kVersioningEnabled) {
       return MakeError(kInvalidBucketState,
                        "the parent of a fork must be versioned; " + VersioningAdvice(parent.name));
     }
     View view{.of = of};
-    RETURN_IF_ERROR(BindView(view, current));
+    if (const absl::Status bound = BindView(view, current); !bound.ok())
+      return absl::IsDataLoss(bound) ? bound : MakeError(kInvalidArgument, bound.message());
     Snapshot snapshot = SnapshotOfFork(fresh, fork);
     snapshot.like_id = view.snapshot_id;
     return AddSnapshot(current, snapshot);
@@ -115,17 +128,19 @@ absl::StatusOr<Bucket> CreateFork(client::Client& client, Buckets& buckets, Buck
     if (!IsUsedByFork(buckets, SnapshotOfFork(fresh, fork)).value_or(true))
       ReleaseSnapshot(buckets, parent.name, fork.snapshot_id).IgnoreError();
   }
-  return created.ok() ? UnlessOtherBucket(*std::move(created), fresh, of) : created;
+  return created.ok() ? NameTaken(*created, fresh) : created.status();
 }
 
-absl::Status EndFork(Buckets& buckets, const Bucket& fork) {
+absl::Status EndFork(Buckets& buckets, const Bucket& fork, ForkEnd why) {
   ASSIGN_OR_RETURN(std::optional<Fork> ending, ForkOf(fork));
   if (!ending.has_value()) return absl::OkStatus();
   ending->ending = true;
   return buckets.ChangeRules(fork.name, [&](Bucket& bucket) {
     if (bucket.created_unix_ms != fork.created_unix_ms)
       return MakeError(kOperationAborted, "the bucket was created again");
-    if (!bucket.fork.empty()) bucket.fork = EncodeFork(*ending);
+    if (bucket.fork.empty()) return absl::OkStatus();
+    bucket.fork = EncodeFork(*ending);
+    if (why == ForkEnd::kDeleted) bucket.former_parent = ending->of.bucket;
     return absl::OkStatus();
   });
 }

@@ -30,15 +30,16 @@ std::string EncodeFork(const Fork& fork);
 // InvalidBucketState if it is one. `refused` is a clause such as "it has no snapshots".
 absl::Status CheckNoFork(const Bucket& bucket, absl::string_view refused);
 
-// Creates `fresh` as a fork of `parent`, with its default encryption and compression. Returns the
-// bucket that has the name now, as Buckets::FindOrCreate does. InvalidBucketState if the parent
-// cannot have forks, BucketAlreadyOwnedByYou or BucketAlreadyExists if the name is another
-// bucket's, and the errors of a view for `of`.
+// Creates `fresh` as a fork of `parent`, with its default encryption and compression.
+//   InvalidBucketState    the parent cannot have forks
+//   InvalidArgument       the parent has no such snapshot, or no state at that time
+//   BucketAlreadyOwnedByYou, BucketAlreadyExists   also for a fork, which may have changed since
 absl::StatusOr<Bucket> CreateFork(client::Client& client, Buckets& buckets, Bucket fresh,
                                   const Bucket& parent, const ViewName& of);
 
+enum class ForkEnd { kDetached, kDeleted };
 // Makes the fork an ordinary bucket, which lacks what it has only inherited. OK if it has ended.
-absl::Status EndFork(Buckets& buckets, const Bucket& fork);
+absl::Status EndFork(Buckets& buckets, const Bucket& fork, ForkEnd why);
 // For Buckets::SettleRules, once the shards know of the end: removes the whiteouts and the snapshot.
 absl::Status CleanUpFork(client::Client& client, Buckets& buckets, const std::string& name,
                          const Fork& fork);

@@ -383,9 +383,10 @@ absl::Status CheckNoSnapshots(const Bucket& bucket, absl::string_view refused) {
   if (snapshots.empty()) return absl::OkStatus();
   for (const Snapshot& snapshot : snapshots) {
     if (snapshot.fork.empty()) continue;
-    return MakeError(kInvalidBucketState,
-                     absl::StrCat("the bucket has the fork '", snapshot.fork, "', so ", refused,
-                                  "; remove or detach the fork first"));
+    return MakeError(
+        kInvalidBucketState,
+        absl::StrCat("the bucket has the fork '", snapshot.fork, "', so ", refused,
+                     "; remove or detach the fork first, or see 'ballast snapshot list'"));
   }
   return MakeError(
       kInvalidBucketState,

@@ -271,6 +271,7 @@ std::vector<Row> MakeRows() {
        .apply = Excluded{"it is chosen with the bucket's creation, like the name"}},
       {.name = "lifetime",
        .fields = {{"created_unix_ms", &Bucket::created_unix_ms},
+                  {"former_parent", &Bucket::former_parent},
                   {"periods_unix_ms", &Bucket::periods_unix_ms}},
        .undo = kRestored,
        .standby = kLocalHistory,

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/error.h"
 
 namespace ballast::client {
 namespace {
@@ -129,7 +131,24 @@ absl::StatusOr<v1::ExplainResponse> MaintenanceClient::Explain(const v1::Explain
   } else if (request.what_case() == v1::ExplainRequest::kKey) {
     ASSIGN_OR_RETURN(shard, metadata_.ShardOfKey(request.key()));
   }
-  return metadata_.Ask<v1::ExplainResponse>(Target(shard), request, control);
+  auto response = metadata_.Ask<v1::ExplainResponse>(Target(shard), request, control);
+  if (!request.has_key() || ReasonOf(response.status()) != v1::REASON_OBJECT_NOT_FOUND)
+    return response;
+  // The chunks of an object that a fork inherits belong to another shard.
+  constexpr int kChunksExplainedMax = 64;
+  const auto found = metadata_.GetStoredLayout(request.key(), std::nullopt, control, 0);
+  if (!found.ok() || found->object().parent_key().empty()) return response;
+  *response.emplace().mutable_object() = found->object();
+  response->add_notes("inherited from " + PrintableKey(found->object().parent_key()));
+  for (const v1::ChunkInfo& chunk : found->chunks()) {
+    if (chunk.position() < request.first_position()) continue;
+    if (response->chunks_size() == kChunksExplainedMax) break;
+    v1::ExplainRequest of_chunk;
+    of_chunk.set_handle(chunk.handle());
+    ASSIGN_OR_RETURN(const v1::ExplainResponse one, Explain(of_chunk, control));
+    response->mutable_chunks()->MergeFrom(one.chunks());
+  }
+  return response;
 }
 
 absl::StatusOr<uint64_t> MaintenanceClient::Fsck(

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -40,7 +41,7 @@ absl::StatusOr<Response> ChangeInPlace(Client& client, Request request, Cancella
     if (*copy != 0 && request.precondition().if_generation_match() == kInheritedGeneration)
       request.mutable_precondition()->set_if_generation_match(*copy);
   }
-  return client.metadata().Mutate<Response>(request, {cancel, {}});
+  return client.metadata().Mutate<Response>(std::move(request), {cancel, {}});
 }
 
 }  // namespace ballast::client

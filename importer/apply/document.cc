@@ -28,6 +28,7 @@
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/cli/text_file.h"
+#include "common/env/clock.h"
 #include "importer/apply/bucket_documents.h"
 
 namespace ballast::apply {
@@ -428,6 +429,8 @@ void ReadFork(const Fields& fields, WantedBucket& bucket) {
   if (const auto text = fields.Text("fork_time")) {
     request.set_at_unix_ms(ParseFixedTime(*text).value_or(0));
     if (request.at_unix_ms() == 0) fields.Refuse("fork_time", kTimeForms);
+    if (absl::FromUnixMillis(static_cast<int64_t>(request.at_unix_ms())) > RealClock().WallNow())
+      fields.Refuse("fork_time", "is in the future");
   }
   if (bucket.versioning.has_value() && bucket.versioning->value != s3::kVersioningEnabled)
     fields.Refuse("versioning", "must be true in a fork");

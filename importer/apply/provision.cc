@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "importer/apply/provision.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,12 +18,14 @@
 #include "catalog/config/minio_config.h"
 #include "catalog/config/stored_config.h"
 #include "catalog/documents/notification_rules.h"
+#include "catalog/documents/object_lock.h"
 #include "client/master/cache_age.h"
 #include "client/master/writer_scope.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "importer/apply/bucket_plan.h"
 #include "importer/apply/store.h"
+#include "protos/admin_views.pb.h"
 #include "s3/api/parameters.h"
 #include "s3/local_operations.h"
 
@@ -198,6 +201,7 @@ class Applier {
       RETURN_IF_ERROR(At(bucket.line, absl::StrCat("bucket '", bucket.name, "'"), plan.status()));
       plans_.push_back(*std::move(plan));
       RETURN_IF_ERROR(CheckOwner(bucket));
+      RETURN_IF_ERROR(CheckParent(bucket, plans_.back()));
     }
     ASSIGN_OR_RETURN(api::ImportIdentitiesResponse imported, Import(/*dry_run=*/true));
     RETURN_IF_ERROR(problems_.ToStatus());
@@ -228,6 +232,36 @@ class Applier {
     // INVALID_ARGUMENT would promise that nothing was changed.
     return {absl::IsInvalidArgument(status) ? absl::StatusCode::kFailedPrecondition : status.code(),
             Located(document_.path, line, absl::StrCat(subject, ": ", status.message()))};
+  }
+
+  // For a fork that the plan creates. An earlier entry of the file may create or version its parent.
+  absl::Status CheckParent(const WantedBucket& bucket, const BucketPlan& plan) {
+    if (!bucket.fork.has_value() || plan.steps.empty() || !plan.steps.front().setting.empty())
+      return absl::OkStatus();
+    const auto& [fork, line] = *bucket.fork;
+    api::GetBucketRequest get;
+    get.set_bucket(fork.parent());
+    api::Bucket parent;
+    const absl::Status found = admin_(get, parent);
+    if (!absl::IsNotFound(found)) RETURN_IF_ERROR(At(line, "fork_of", found));
+    bool can_have_forks = parent.versioning() == "enabled" && !parent.has_fork();
+    for (const WantedBucket& earlier : absl::MakeConstSpan(document_.buckets.data(), &bucket)) {
+      if (earlier.name != fork.parent() || !earlier.versioning.has_value()) continue;
+      can_have_forks = earlier.versioning->value == s3::kVersioningEnabled &&
+                       !earlier.fork.has_value() && !parent.has_fork();
+    }
+    if (!can_have_forks)
+      problems_.Add(
+          line,
+          "'fork_of' must be a versioned bucket that exists or is listed earlier, and no fork");
+    if (!can_have_forks || !fork.has_snapshot()) return absl::OkStatus();
+    api::ListSnapshotsRequest list;
+    list.set_bucket(fork.parent());
+    api::ListSnapshotsResponse listed;
+    if (found.ok()) RETURN_IF_ERROR(At(line, "fork_snapshot", admin_(list, listed)));
+    if (!std::ranges::contains(listed.snapshots(), fork.snapshot(), &api::Snapshot::name))
+      problems_.Add(line, "the parent has no snapshot with the name of 'fork_snapshot'");
+    return absl::OkStatus();
   }
 
   absl::Status CheckOwner(const WantedBucket& bucket) {

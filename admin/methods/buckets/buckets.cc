@@ -25,6 +25,7 @@
 #include "catalog/policy/clients.h"
 #include "catalog/protocol/errors.h"
 #include "client/object/versions.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "protos/admin_s3.pb.h"
@@ -275,8 +276,10 @@ absl::StatusOr<api::CreateBucketResponse> CreateBucket(Call& call,
 }
 
 absl::StatusOr<api::Fork> CreateFork(Call& call, const api::CreateForkRequest& request) {
-  RETURN_IF_ERROR(s3::CheckBucketName(request.name()));
-  RETURN_IF_ERROR(s3::CheckBucketName(request.parent()));
+  for (const std::string& name : {request.parent(), request.name()}) {
+    if (const absl::Status valid = s3::CheckBucketName(name); !valid.ok())
+      return client::Annotate(valid, absl::StrCat("'", PrintableText(name), "': "));
+  }
   std::string source = request.parent();
   if (request.has_at_unix_ms()) source = s3::TimeViewName(source, request.at_unix_ms());
   if (request.has_snapshot()) {
@@ -286,10 +289,13 @@ absl::StatusOr<api::Fork> CreateFork(Call& call, const api::CreateForkRequest& r
   const BucketOperation put{.method = "PUT",
                             .bucket = request.name(),
                             .headers = {{s3::param::kForkSource.name, source}}};
-  // The first try shows that nothing else stands in the way. An unversioned bucket has no past.
+  // The first try shows that nothing else stands in the way.
   absl::Status status = RunBucketCreation(call, put);
-  if (s3::ErrorOf(status).name == s3::kInvalidBucketState.name && request.enable_versioning() &&
-      source == request.parent()) {
+  if (s3::ErrorOf(status).name == s3::kInvalidBucketState.name && request.enable_versioning()) {
+    if (source != request.parent()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(status.message(), "; that does not bring back an earlier state"));
+    }
     RETURN_IF_ERROR(RunBucketChange(
         call, {"PUT", request.parent(), "versioning",
                "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"}));

@@ -62,7 +62,7 @@ absl::Status DetachFork(Call& call, const api::DetachForkRequest& request,
   };
   RETURN_IF_ERROR(
       client::Versions(call.client, &call.cancel).ForEachPage(fork.name + "/", copy_page));
-  RETURN_IF_ERROR(s3::EndFork(buckets, fork));
+  RETURN_IF_ERROR(s3::EndFork(buckets, fork, s3::ForkEnd::kDetached));
   return report(true);
 }
 
@@ -103,7 +103,7 @@ absl::Status EmptyFork(Call& call, const std::string& name) {
     }
     return absl::OkStatus();
   }));
-  return s3::EndFork(buckets, fork);
+  return s3::EndFork(buckets, fork, s3::ForkEnd::kDeleted);
 }
 
 }  // namespace ballast::admin

@@ -352,6 +352,11 @@ class Undeleter {
       RETURN_IF_ERROR(Warn(NameTakenText(*target.deleted)));
     }
     RETURN_IF_ERROR(WarnOfLimitedReach());
+    if (target.means_deleted && !bucket_.former_parent.empty()) {
+      RETURN_IF_ERROR(Warn(absl::StrCat("this was a fork of '", bucket_.former_parent,
+                                        "'; only its own objects are restored, and not those "
+                                        "that it inherited")));
+    }
     if (selected_ == 0 && keys_.exact) return ExplainNothing();
     const bool restores_bucket = target.means_deleted || (restored.has_value() && IsWholeBucket());
     if (selected_ == 0 && !restores_bucket) return ExplainNoKeys();

@@ -320,7 +320,7 @@ export interface AdminMethods {
   Rewind: { request: RewindRequest; response: RewindResponse; streams: true };
   /**
    * Creates a private fork, without copying. The caller must be allowed to create the bucket, and to read all of
-   * the parent. It also succeeds if the caller has that fork already. ALREADY_EXISTS; FAILED_PRECONDITION.
+   * the parent. ALREADY_EXISTS; FAILED_PRECONDITION.
    */
   CreateFork: { request: CreateForkRequest; response: Fork; streams: false };
   /**

@@ -433,9 +433,9 @@ absl::Status RunSnapshotList(client::Command& command, const SnapshotFlags& flag
   client::Table table({kLeft, kLeft, kLeft, kRight, kRight, kLeft});
   table.Row({"bucket", "snapshot", "created", "held versions", "held size", "view"});
   for (const api::Snapshot& snapshot : response.snapshots()) {
-    table.Row({snapshot.bucket(), snapshot.has_fork() ? "fork " + snapshot.fork() : snapshot.name(),
-               XmlDate(snapshot.created_unix_ms()), absl::StrCat(snapshot.held_versions()),
-               FormatBytes(snapshot.held_bytes()), snapshot.view()});
+    table.Row({snapshot.bucket(), snapshot.name(), XmlDate(snapshot.created_unix_ms()),
+               absl::StrCat(snapshot.held_versions()), FormatBytes(snapshot.held_bytes()),
+               snapshot.has_fork() ? "fork " + snapshot.fork() : snapshot.view()});
   }
   return client::PrintEither(command, response,
                              response.snapshots().empty()

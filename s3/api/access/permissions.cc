@@ -405,7 +405,9 @@ absl::Status AuthorizeFork(const Call& call, const Bucket& parent) {
     request.every_object = true;
     const iam::Decision decision = EvaluateFor(call, std::move(request));
     // As for a copy under MinIO's rules, tags need no right of their own.
-    if (decision.allowed || (action == "s3:GetObjectTagging" && !IsDenied(decision))) continue;
+    const bool implied =
+        action == "s3:GetObjectTagging" && call.principal.acts_as_in_minio() && !IsDenied(decision);
+    if (decision.allowed || implied) continue;
     return MakeError(kAccessDenied,
                      absl::StrCat("access denied: a fork needs ", decision.action,
                                   " on all of its parent, but ", iam::DescribeDenial(decision)));

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -80,12 +81,18 @@ absl::StatusOr<Bucket> CreateRequestedFork(Call& call, const Bucket& fresh) {
     RETURN_IF_ERROR(CheckSnapshotName(moment));
     source = SnapshotViewName(source, moment);
   }
-  ASSIGN_OR_RETURN(const Bucket parent, FindReadable(call.buckets, source, Freshness::kCurrent));
+  ASSIGN_OR_RETURN(const bool is_listed, call.buckets.HasRecord(source));
+  const std::optional<ViewName> past = is_listed ? std::nullopt : ParseViewName(source);
+  ASSIGN_OR_RETURN(Bucket parent,
+                   FindReadable(call.buckets, past ? past->bucket : source, Freshness::kCurrent));
+  if (past.has_value()) {
+    if (parent.through != nullptr || *past == ViewName{parent.name})
+      return MakeError(kInvalidArgument, "the source of the fork has no such snapshot or time");
+    parent.through = std::make_shared<const View>(View{.name = source, .of = *past});
+  }
   RETURN_IF_ERROR(AuthorizeFork(call, parent));
-  const ViewName of = parent.through == nullptr ? ViewName{parent.name} : parent.through->of;
-  if (parent.through != nullptr && of == ViewName{parent.name})
-    return MakeError(kInvalidArgument, "the time of a fork must be after 1970");
-  return CreateFork(call.client, call.buckets, fresh, parent, of);
+  return CreateFork(call.client, call.buckets, fresh, parent,
+                    parent.through == nullptr ? ViewName{parent.name} : parent.through->of);
 }
 
 }  // namespace

@@ -907,10 +907,10 @@ class AdminMethods(AdminCalls):
             self, *, name: str | None = None, parent: str | None = None, at_unix_ms: int | None = None,
             snapshot: str | None = None, enable_versioning: bool | None = None) -> m.Fork:
         """Creates a private fork, without copying. The caller must be allowed to create the bucket, and to read all of
-        the parent. It also succeeds if the caller has that fork already. ALREADY_EXISTS; FAILED_PRECONDITION. `name`: a
-        bucket name that is not in use. `parent`: a versioned bucket that is no fork. `at_unix_ms`: in the past.
-        `enable_versioning`: first enables versioning for the parent, if it needs that."""
-        return self._call("CreateFork", "EFFECT_IDEMPOTENT", m.CreateForkRequest, m.Fork, name=name, parent=parent,
+        the parent. ALREADY_EXISTS; FAILED_PRECONDITION. `name`: a bucket name that is not in use. `parent`: a versioned
+        bucket that is no fork. `at_unix_ms`: in the past. `enable_versioning`: first enables versioning for the parent,
+        if it needs that."""
+        return self._call("CreateFork", "EFFECT_CHANGE", m.CreateForkRequest, m.Fork, name=name, parent=parent,
                           at_unix_ms=at_unix_ms, snapshot=snapshot, enable_versioning=enable_versioning)
 
     def detach_fork(self, *, bucket: str | None = None) -> Generator[m.DetachForkResponse, None, None]:

@@ -276,7 +276,7 @@ class StoredListing::ForkMerge {
 
   StoredListing& own_;
   StoredListing& parent_;
-  store::KeyRanges& hidden_;
+  KeyRanges& hidden_;
   const uint64_t scan_;
   const absl::string_view own_bucket_;
   const absl::string_view parent_bucket_;

@@ -7,7 +7,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
-#include "common/store/key_ranges.h"
+#include "common/base/key_ranges.h"
 #include "common/store/ordered_store.h"
 #include "services/master/metadata/history/as_of.h"
 #include "services/master/metadata/objects/object_list.h"
@@ -36,8 +36,8 @@ class StoredListing {
     StoredListing& listing;
     absl::string_view prefix;
     const TableMoments& moments;
-    store::KeyRanges& hidden;  // of the parent's keys; the listing uses and extends them
-    uint64_t scan;             // its number there
+    KeyRanges& hidden;  // of the parent's keys; the listing uses and extends them
+    uint64_t scan;      // its number there
   };
   // The same for the objects of a fork, and those of its parent's moment whose key has no entry in the
   // fork. These keep the parent's key.

@@ -95,9 +95,9 @@ absl::StatusOr<PageReader> ForkListings::Plan(const MasterMachine& machine,
 
   Hidden& hidden = by_snapshot_[source.snapshot_id()];
   if (hidden.ranges == nullptr || hidden.uncoverings != uncoverings)
-    hidden = {uncoverings, std::make_shared<store::KeyRanges>()};
+    hidden = {uncoverings, std::make_shared<KeyRanges>()};
   hidden.last_use = ++uses_;
-  std::shared_ptr<store::KeyRanges> ranges = hidden.ranges;
+  std::shared_ptr<KeyRanges> ranges = hidden.ranges;
   if (by_snapshot_.size() > kForksWithRangesMax) {
     by_snapshot_.erase(std::ranges::min_element(
         by_snapshot_, {}, [](const auto& one) { return one.second.last_use; }));

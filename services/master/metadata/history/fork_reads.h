@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/store/key_ranges.h"
+#include "common/base/key_ranges.h"
 #include "protos/errors.pb.h"
 #include "protos/master_service.pb.h"
 #include "services/master/metadata/master_machine.h"
@@ -50,7 +50,7 @@ class ForkListings {
  private:
   struct Hidden {
     uint64_t uncoverings = 0;  // of all shards; the ranges hold while it stays
-    std::shared_ptr<store::KeyRanges> ranges;
+    std::shared_ptr<KeyRanges> ranges;
     uint64_t last_use = 0;
   };
 

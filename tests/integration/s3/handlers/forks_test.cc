@@ -254,8 +254,9 @@ TEST_F(ForksTest, ARefusedForkLeavesNothingBehind) {
   const std::string plain = NewBucket(root_, {"k"});
   EXPECT_EQ(root_.Put(fork_, "", {{kForkOf, plain.substr(1)}}).code, "InvalidBucketState");
   EXPECT_EQ(root_.Put(fork_, "", {{kForkOf, "no-such-bucket"}}).code, "NoSuchBucket");
-  EXPECT_EQ(TryFork(root_, {{kForkAt, "unknown"}}).status, 404);
-  EXPECT_EQ(TryFork(root_, {{kForkAt, "9000000000000000000"}}).status, 400);
+  EXPECT_EQ(TryFork(root_, {{kForkAt, "unknown"}}).code, "InvalidArgument");
+  EXPECT_EQ(TryFork(root_, {{kForkAt, "9000000000000000000"}}).code, "InvalidArgument");
+  EXPECT_EQ(TryFork(root_, {{kForkAt, "1000000000000000000"}}).code, "InvalidArgument");
   EXPECT_EQ(root_.Put(fork_, "", {{kForkAt, "first"}}).status, 400);
   EXPECT_EQ(root_.Put(plain, "", {{kForkOf, parent_}}).code, "BucketAlreadyOwnedByYou");
   EXPECT_EQ(root_.Put("/1.2.3.4", "", {{kForkOf, parent_}}).code, "InvalidBucketName");
@@ -263,7 +264,7 @@ TEST_F(ForksTest, ARefusedForkLeavesNothingBehind) {
   EXPECT_THAT(Snapshots(), IsEmpty());
 
   TryFork(root_).Must();
-  TryFork(root_).Must();
+  EXPECT_EQ(TryFork(root_).code, "BucketAlreadyOwnedByYou");
   EXPECT_EQ(Snapshots().size(), 1u);
   EXPECT_EQ(root_.Put(UniqueName("/b"), "", {{kForkOf, fork_.substr(1)}}).code,
             "InvalidBucketState");
@@ -311,7 +312,8 @@ TEST_F(ForksTest, StartsPrivateAndWithoutLocks) {
 
 TEST_F(ForksTest, NeedsTheRightToReadEveryObject) {
   const Json list = Statement("Allow", "s3:ListBucket", bucket_);
-  const Json read = Statement("Allow", "s3:GetObject", bucket_ + "/*");
+  const Json reading = {"s3:GetObject", "s3:GetObjectTagging"};
+  const Json read = Statement("Allow", reading, bucket_ + "/*");
   const Json if_tagged = {{"Condition", {{"StringEquals", {{"s3:ExistingObjectTag/a", "b"}}}}}};
   const Json unless_tagged = {
       {"Condition", {{"StringNotEquals", {{"s3:ExistingObjectTag/a", "b"}}}}}};
@@ -320,9 +322,10 @@ TEST_F(ForksTest, NeedsTheRightToReadEveryObject) {
            {},
            {list},
            {read},
-           {list, Statement("Allow", "s3:GetObject", bucket_ + "/open/*")},
-           {list, Statement("Allow", "s3:GetObject", bucket_ + "/*.jpg")},
-           {list, Statement("Allow", "s3:GetObject", bucket_ + "/*", unless_tagged)},
+           {list, Statement("Allow", "s3:GetObject", bucket_ + "/*")},
+           {list, Statement("Allow", reading, bucket_ + "/open/*")},
+           {list, Statement("Allow", reading, bucket_ + "/*.jpg")},
+           {list, Statement("Allow", reading, bucket_ + "/*", unless_tagged)},
            {list, read, Statement("Deny", "s3:GetObject", bucket_ + "/secret/*")},
            {list, read, Statement("Deny", "s3:*", "/*/secret")},
            {list, read, Statement("Deny", "s3:GetObject", bucket_ + "/*", if_tagged)},
@@ -354,7 +357,7 @@ TEST_F(ForksTest, OnlyACallerWhoMayChangeTheParentEnablesItsVersioning) {
   EXPECT_EQ(root_.Admin("CreateFork", request).code, "FAILED_PRECONDITION");
   request["enable_versioning"] = true;
   const Actor reader = NewUser({Statement("Allow", "s3:ListBucket", plain),
-                                Statement("Allow", "s3:GetObject", plain + "/*")},
+                                Statement("Allow", "s3:GetObject*", plain + "/*")},
                                /*creates_buckets=*/true);
   EXPECT_EQ(reader.Admin("CreateFork", request).code, "PERMISSION_DENIED");
   Json invalid = request;
@@ -390,6 +393,8 @@ TEST_F(ForksTest, IsDeletedOnceEmptyOrByForce) {
   EXPECT_THAT(Snapshots(), IsEmpty());
   EXPECT_FALSE(root_.Admin("RemoveBucket", {{"bucket", parent_}, {"force", true}}).ok());
   EXPECT_THAT(Keys(bucket_), ElementsAre("a", "b"));
+  EXPECT_THAT(root_.Admin("Undelete", {{"target", fork_.substr(1)}}).Must().body,
+              HasSubstr("this was a fork of '" + parent_));
 }
 
 TEST_F(ForksTest, InheritsEncryptedObjectsAndTheirParts) {

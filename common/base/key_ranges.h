@@ -15,7 +15,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/byte_units.h"
 
-namespace ballast::store {
+namespace ballast {
 
 // A cache of key ranges that a scan can skip. Both ends of a range are inclusive. When it is full,
 // ranges can only grow. Scans are numbered in the order of the states that they read, and none is
@@ -61,4 +61,4 @@ class KeyRanges {
   size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
-}  // namespace ballast::store
+}  // namespace ballast
