@@ -21,14 +21,13 @@ from typing import Callable, Iterator
 
 from local_cluster import poll_until
 from machines import TIMEOUT_SECONDS, Machine, has_settled_groups
-from namespaces import Rows, new_machines, new_parser, run_parts
+from namespaces import Rows, cpu_seconds, idle_cores, new_machines, new_parser, run_parts
 from report import MIB
 from stores import BUCKET, Ballast, memory_bytes, running
 from wrk_load import CONNECTIONS, LOAD_CONNECTIONS, PAGE, Objects
 
 MACHINES_PER_GROUP, SMALL_CLUSTER = 6, 3
 LOAD_GOAL, IDLE_GOAL = 0.35, 2
-CPUCLOCK_SCHED = 2  # of clock_getcpuclockid(3), which Python lacks
 Figures = dict[str, float]
 
 
@@ -66,22 +65,12 @@ def new_cluster(arguments: argparse.Namespace, size: int, fixed_groups: int = 0)
             yield store
 
 
-def cpu_seconds(machines: list[Machine]) -> list[float]:
-    return [time.clock_gettime(~machine.processes["ballastd"].pid << 3 | CPUCLOCK_SCHED) for machine in machines]
-
-
 def memory_mib(machines: list[Machine]) -> list[float]:
     return [memory_bytes(machine.processes["ballastd"].pid) / MIB for machine in machines]
 
 
 def differences(after: list[float], before: list[float]) -> list[float]:
     return [one - other for one, other in zip(after, before)]
-
-
-def idle_cores(machines: list[Machine], seconds: float) -> list[float]:
-    before = cpu_seconds(machines)
-    time.sleep(seconds)
-    return [used / seconds for used in differences(cpu_seconds(machines), before)]
 
 
 def measure_load(arguments: argparse.Namespace, groups: int) -> Figures:

@@ -40,6 +40,17 @@ def wait_settled(machines: list[Machine]) -> None:
     poll_until(settled, TIMEOUT_SECONDS, "the cluster has its voters and copies")
 
 
+def cpu_seconds(machines: list[Machine]) -> list[float]:
+    """Of each ballastd. The clock's number is that of clock_getcpuclockid(3), which Python lacks."""
+    return [time.clock_gettime(~machine.processes["ballastd"].pid << 3 | 2) for machine in machines]
+
+
+def idle_cores(machines: list[Machine], seconds: float) -> list[float]:
+    before = cpu_seconds(machines)
+    time.sleep(seconds)
+    return [(after - earlier) / seconds for after, earlier in zip(cpu_seconds(machines), before)]
+
+
 def print_table(part: str, rows: Rows) -> None:
     columns = list(rows[0])[1:]
     print(f"\n| {' | '.join([part, *columns])} |\n{'|---' * (len(columns) + 1)}|")

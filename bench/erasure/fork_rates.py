@@ -29,7 +29,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Iterator
 
 from machines import TIMEOUT_SECONDS
-from namespaces import Rows, new_parser, run_parts
+from namespaces import Rows, idle_cores, new_parser, run_parts
 from paths import WRK
 from report import MIB
 from s3_requests import ALGORITHM, WRK_SCRIPT, Signer, canonical_query, presigned
@@ -38,6 +38,7 @@ from wrk_load import CONNECTIONS, LIST_CONNECTIONS, PAGE, Objects, put_in_batche
 
 SMALL_BYTES, LARGE_BYTES, KEYS_PER_PREFIX = 100, 4 * MIB, 200
 FORKS = 9
+IDLE_CORES_MAX = 0.15
 SAMPLED_KEYS = 20_000  # in each turn of wrk
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 WRK_PATHS = """
@@ -69,6 +70,12 @@ class Bench:
 
     def scaled(self, count: int) -> int:
         return max(2, round(count * float(self.arguments.scale)))
+
+    def rest(self) -> None:
+        """Waits for compactions and the metadata's backup, which would slow one side of a pair."""
+        while idle_cores([self.machine], 0.2)[0] > IDLE_CORES_MAX:
+            pass
+        os.sync()
 
     def create(self, bucket: str) -> None:
         self.store.request("PUT", f"/{bucket}")
@@ -118,7 +125,7 @@ class Bench:
             presigned(address, method, f"/{bucket}{path}", KEYS, **query).removeprefix(f"http://{address}")
             for path, query in requests))
         connections = CONNECTIONS if requests[0][0] else LIST_CONNECTIONS
-        os.sync()
+        self.rest()
         output = subprocess.run(
             [WRK / "bin/wrk", "--threads=1", f"--connections={connections}", f"--duration={self.arguments.seconds}s",
              "--timeout=60s", f"--script={home}/load.lua", f"http://{address}", "--", method, home / "paths"],
@@ -181,14 +188,16 @@ def create(arguments: argparse.Namespace) -> Rows:
         for stored, total in zip([0, *totals], totals):
             put_in_batches(objects, range(stored, total))
             bench.store.check_count("parent", total)
-            os.sync()
-            times: dict[str, list[float]] = {"CreateBucket": [], "the first GET": [], "ballast bucket fork": []}
+            bench.rest()
+            times: dict[str, list[float]] = {"CreateBucket": [], "the first GET": [], "ballast bucket fork": [],
+                                             "ballast --version": []}
             for number in range(FORKS):
                 names = [f"{way}-{total}-{number}" for way in ("request", "command")]
                 for samples, action in zip(times.values(), (
                         lambda: bench.fork("parent", names[0]),
                         lambda: bench.get(names[0], ("/00000/0000000000", {})),
-                        lambda: bench.machine.output("ballast", "bucket", "fork", "parent", names[1]))):
+                        lambda: bench.machine.output("ballast", "bucket", "fork", "parent", names[1]),
+                        lambda: bench.machine.output("ballast", "--version"))):
                     samples.append(1000 * seconds_of(action))
                 for name in names:
                     bench.machine.output("ballast", "bucket", "remove", name, "--force")
@@ -211,6 +220,7 @@ def reads(arguments: argparse.Namespace) -> Rows:
             state = f"{name} deleted"
             rows.append(comparison(f"{state}: deletions", *(
                 [len(deleted) / seconds_of(lambda: bench.delete(bucket, deleted))] for bucket in buckets)))
+            bench.rest()
             for page, request in FIRST_PAGES.items():
                 rows.append(comparison(f"{state}: {page}, the first time", *(
                     [1 / seconds_of(lambda: bench.get(bucket, request))] for bucket in buckets)))
@@ -227,7 +237,7 @@ def detach(arguments: argparse.Namespace) -> Rows:
         Objects(bench.store, "large", LARGE_BYTES).put(range(large), connections=min(large, 4))
         for parent, count, size in (("small", small, SMALL_BYTES), ("large", large, LARGE_BYTES)):
             bench.fork(parent, f"{parent}-fork")
-            os.sync()
+            bench.rest()
             seconds = seconds_of(lambda: bench.machine.output("ballast", "bucket", "detach", f"{parent}-fork"))
             bench.store.check_count(f"{parent}-fork", count)
             rows.append({"case": f"{count:,} objects of {size:,} bytes", "seconds": seconds,

@@ -57,7 +57,8 @@ absl::StatusOr<FoundVersion> FindOwnOrInherited(const MasterMachine& machine, ab
   const mlog::Fork* const fork = version_id.value_or(0) == 0 ? shard->ForkOf(key) : nullptr;
   const std::string parent_key = fork == nullptr ? "" : KeyInBucket(key, fork->parent());
   if (fork == nullptr || parent_key.size() > kKeyBytesMax ||
-      shard->FindEntry(key, version_id) != nullptr) {
+      (version_id.has_value() ? shard->FindEntry(key, version_id)
+                              : shard->FindEntryAt(key, Moment())) != nullptr) {
     ASSIGN_OR_RETURN(const ObjectRecord* own, machine.FindVersion(key, version_id));
     return FoundVersion{own};
   }
@@ -74,10 +75,14 @@ absl::StatusOr<FoundVersion> FindOwnOrInherited(const MasterMachine& machine, ab
 void PlanInheritedPrefetch(const MasterMachine& machine, absl::string_view key,
                            std::vector<Prefetch>& plan) {
   const Shard* const shard = machine.FindShard(machine.ShardOf(key));
-  if (const mlog::Fork* const fork = shard == nullptr ? nullptr : shard->ForkOf(key)) {
-    PlanPrefetchAsOf(machine, KeyInBucket(key, fork->parent()), AsOfSnapshot(fork->snapshot_id()),
-                     plan);
-  }
+  const mlog::Fork* const fork = shard == nullptr ? nullptr : shard->ForkOf(key);
+  if (fork == nullptr) return;
+  PlanPrefetchAsOf(machine, KeyInBucket(key, fork->parent()), AsOfSnapshot(fork->snapshot_id()),
+                   plan);
+  const ObjectTable& own = shard->versions().records();
+  if (own.database() == nullptr || own.size() == 0) return;
+  if (Prefetch newest = own.database()->PlanPrefetchAt(own.id(), key, Moment()))
+    plan.push_back(std::move(newest));
 }
 
 absl::StatusOr<PageReader> ForkListings::Plan(const MasterMachine& machine,
