@@ -100,7 +100,7 @@ class SilentServerTest(StripesCase):
         data = content(2 * MIB)
         self.put("key", data)
         self.cluster.kill_process(*self.servers_of("key", 0))
-        self.wait_until(lambda: "minutes to return" in self.cluster.ballast("status", "-v").stdout, "repair is held")
+        self.wait_until(lambda: "a disk to return" in self.cluster.ballast("status", "-v").stdout, "repair is held")
         self.assertEqual(self.servers_of("key", 0), [])
         self.cluster.ballast("repair", "all")
         self.wait_until(lambda: self.servers_of("key", 0), "the fragment is rebuilt")
