@@ -6,10 +6,11 @@ and filled through gRPC batches with objects of 100 bytes, 200 under each prefix
 
   create  The time of CreateBucket with Tigris's header, of the first GET after it, and of `ballast bucket fork`, for
           a parent of 10,000, a million and ten million objects.
-  reads   GETs, HEADs and listings of a fork of two million objects, and of an ordinary bucket with the same objects.
-          Then both lose a million keys by DeleteObjects: the first half, or every second one. The first listing after
-          that is timed alone. wrk sends presigned requests to both in alternating order, and a ratio is the median of
-          the ratios of pairs. HEADs have If-None-Match, because wrk waits for the body that a status 200 announces.
+  reads   GETs, HEADs and listings of a fork of two million objects, and of its parent. Then the fork and an ordinary
+          bucket with the same objects lose a million keys by DeleteObjects: the first half, or every second one. The
+          first listing after that is timed alone. wrk sends presigned requests to both in alternating order, and a
+          ratio is the median of the ratios of pairs. HEADs have If-None-Match, because wrk waits for the body that a
+          status 200 announces.
   detach  `ballast bucket detach` for 100,000 small objects, and for 500 of 4 MiB, whose files are linked."""
 
 import argparse
@@ -216,7 +217,7 @@ def reads(arguments: argparse.Namespace) -> Rows:
             bench.fill(buckets[0], len(keys))
             bench.fork("parent", buckets[1])
             if not rows:
-                rows += bench.compare("new", buckets, keys)
+                rows += bench.compare("new", ["parent", buckets[1]], keys)
             state = f"{name} deleted"
             rows.append(comparison(f"{state}: deletions", *(
                 [len(deleted) / seconds_of(lambda: bench.delete(bucket, deleted))] for bucket in buckets)))

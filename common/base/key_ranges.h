@@ -26,7 +26,10 @@ class KeyRanges {
   void Add(std::string first, std::string last, uint64_t scan) {
     const absl::MutexLock lock(&mu_);
     const size_t before = bytes_;
-    for (auto it = by_last_.lower_bound(first); it != by_last_.end() && it->second.first <= last;) {
+    auto it = by_last_.lower_bound(first);
+    // A known range keeps its number, so that concurrent scans can still use it.
+    if (it != by_last_.end() && it->second.first <= first && last <= it->first) return;
+    while (it != by_last_.end() && it->second.first <= last) {
       first = std::min(first, it->second.first);
       scan = std::max(scan, it->second.scan);
       last = std::max(last, it->first);

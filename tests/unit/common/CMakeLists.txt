@@ -1,6 +1,6 @@
 ballast_test(base_test LABEL unit
   SOURCES base/check_test.cc base/crc32c_test.cc base/ip_network_test.cc base/log_test.cc
-          base/printable_test.cc base/rng_test.cc
+          base/key_ranges_test.cc base/printable_test.cc base/rng_test.cc
           base/json_syntax_test.cc base/reed_solomon_test.cc base/vocabulary_test.cc
   DEPS common_base common_types)
 ballast_test(types_test LABEL unit
