@@ -250,10 +250,11 @@ class Applier {
       can_have_forks = earlier.versioning->value == s3::kVersioningEnabled &&
                        !earlier.fork.has_value() && !parent.has_fork();
     }
-    if (!can_have_forks)
+    if (!can_have_forks) {
       problems_.Add(
           line,
           "'fork_of' must be a versioned bucket that exists or is listed earlier, and no fork");
+    }
     if (!can_have_forks || !fork.has_snapshot()) return absl::OkStatus();
     api::ListSnapshotsRequest list;
     list.set_bucket(fork.parent());
