@@ -56,9 +56,11 @@ ballast_protos(MESSAGES gateway_protos
     admin_space.proto
     admin_standby.proto
     admin_switch.proto
+    admin_usage.proto
     admin_views.proto
     admin_service.proto
     object_service.proto
-    internal/recovery_log.proto)
+    internal/recovery_log.proto
+    internal/usage_log.proto)
 target_link_libraries(gateway_protos PUBLIC ballast_protos)
 target_compile_options(gateway_protos PRIVATE -O1)

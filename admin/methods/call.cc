@@ -92,6 +92,7 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
     AddForkMethods(*handlers);
     AddLdapMethods(*handlers);
     AddUndoMethods(*handlers);
+    AddUsageMethod(*handlers);
     AddSwitchMethods(*handlers);
     AddConfigMethods(*handlers);
     AddIntegrationMethods(*handlers);

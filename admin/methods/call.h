@@ -128,6 +128,7 @@ void AddBucketMethods(Handlers& handlers);
 void AddBucketOperationMethods(Handlers& handlers);
 void AddRewindMethod(Handlers& handlers);
 void AddUndoMethods(Handlers& handlers);
+void AddUsageMethod(Handlers& handlers);
 void AddLdapMethods(Handlers& handlers);
 void AddOpenIdMethods(Handlers& handlers);
 void AddConfigMethods(Handlers& handlers);

@@ -296,6 +296,11 @@ export interface AdminMethods {
   ListBuckets: { request: ListBucketsRequest; response: ListBucketsResponse; streams: false };
   /** One bucket with its usage and settings. NOT_FOUND. */
   GetBucket: { request: GetBucketRequest; response: Bucket; streams: false };
+  /**
+   * Requests, traffic and stored bytes by bucket, user, access key or tag. A user without the action gets its own,
+   * unless a policy denies the action.
+   */
+  ReportUsage: { request: ReportUsageRequest; response: UsageReport; streams: false };
   /** Sets the most that S3 clients may store in a bucket. */
   SetQuota: { request: SetQuotaRequest; response: Bucket; streams: false };
   /** Limits the requests and bandwidth of a bucket and its views, at each S3 endpoint. NOT_FOUND. */
@@ -3805,6 +3810,21 @@ export interface ReplicationTargetRule {
   existing_objects: boolean;
 }
 
+export interface ReportUsageRequest {
+  /** "bucket", "user", "key" or "tag"; empty: "bucket" */
+  by?: string;
+  /** with "tag": only the bucket tags with this key; empty: all */
+  tag?: string;
+  /** The range is widened to whole intervals. 0: 30 days before the end */
+  since_unix_ms?: number;
+  /** 0: now */
+  until_unix_ms?: number;
+  /** "hour" or "day", in UTC. Empty: hours if they are kept for the whole range. */
+  interval?: string;
+  /** only the row with this name */
+  name?: string;
+}
+
 export interface ResetRecordRequest {
   /** as the finding names it, such as ".ballast/s3/buckets/photos" */
   key?: string;
@@ -4375,6 +4395,13 @@ export interface StoreReplicationRule {
   remote_prefix: string;
 }
 
+/** The size of one copy of all versions and parts in a storage class, before compression. */
+export interface StoredBytes {
+  /** such as "STANDARD" */
+  storage_class: string;
+  size_bytes: number;
+}
+
 export interface SwitchOptions {
   /** empty: the only one with a rule for all buckets */
   destination?: string;
@@ -4568,6 +4595,19 @@ export interface TraceResponse {
   node_error: string;
 }
 
+/** S3 requests. Each counts in the interval in which it ends. */
+export interface Traffic {
+  requests: number;
+  /** of `requests`: with a status of 400 to 499 */
+  client_errors: number;
+  /** of `requests`: with a status of 500 or more */
+  server_errors: number;
+  /** of the requests' bodies */
+  received_bytes: number;
+  /** of the responses' bodies */
+  sent_bytes: number;
+}
+
 export interface UndeleteRequest {
   /** These four as in ListDeletedObjectsRequest. A deleted bucket is restored first. */
   target?: string;
@@ -4719,6 +4759,48 @@ export interface UpdateUserRequest {
    * FAILED_PRECONDITION.
    */
   edited?: UserInput;
+}
+
+/** The sum of the rows in one hour or day. */
+export interface UsageInterval {
+  begin_unix_ms: number;
+  traffic?: Traffic;
+  /** the last measurement in it; absent if there is none */
+  stored_bytes?: number;
+}
+
+export interface UsageReport {
+  since_unix_ms: number;
+  until_unix_ms: number;
+  /** "hour" or "day" */
+  interval: string;
+  /** by name */
+  rows: UsageRow[];
+  /** all of the range, oldest first */
+  intervals: UsageInterval[];
+  /** it has only the caller's buckets and keys */
+  own_only: boolean;
+  /** whose usage is missing from the report */
+  unreadable_records: number;
+}
+
+export interface UsageRow {
+  /**
+   * Of a bucket, user or access key, or a tag's KEY=VALUE. Empty: anonymous requests, requests without an access
+   * key, or buckets without the tag. "*": those that did not fit into a record.
+   */
+  name: string;
+  /** the latest owner of the bucket or key; empty for a user or tag */
+  user: string;
+  traffic?: Traffic;
+  /** At the end of the range. A user has those of its buckets, and a key has none. */
+  stored_bytes: number;
+  /** their sum is stored_bytes */
+  classes: StoredBytes[];
+  /** of stored_bytes, since the first measurement in the range */
+  growth_bytes: number;
+  /** over the intervals with a measurement */
+  average_stored_bytes: number;
 }
 
 export interface User {

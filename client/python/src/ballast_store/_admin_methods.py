@@ -825,6 +825,17 @@ class AdminMethods(AdminCalls):
         """One bucket with its usage and settings. NOT_FOUND."""
         return self._call("GetBucket", "EFFECT_READ", m.GetBucketRequest, m.Bucket, bucket=bucket)
 
+    def report_usage(
+            self, *, by: str | None = None, tag: str | None = None, since_unix_ms: int | None = None,
+            until_unix_ms: int | None = None, interval: str | None = None, name: str | None = None) -> m.UsageReport:
+        """Requests, traffic and stored bytes by bucket, user, access key or tag. A user without the action gets its
+        own, unless a policy denies the action. `by`: "bucket", "user", "key" or "tag"; empty: "bucket". `tag`: with
+        "tag": only the bucket tags with this key; empty: all. `since_unix_ms`: The range is widened to whole intervals.
+        0: 30 days before the end. `until_unix_ms`: 0: now. `interval`: "hour" or "day", in UTC. Empty: hours if they
+        are kept for the whole range. `name`: only the row with this name."""
+        return self._call("ReportUsage", "EFFECT_READ", m.ReportUsageRequest, m.UsageReport, by=by, tag=tag,
+                          since_unix_ms=since_unix_ms, until_unix_ms=until_unix_ms, interval=interval, name=name)
+
     def set_quota(
             self, *, bucket: str | None = None, quota_bytes: int | None = None, quota: str | None = None,
             edited: m.Bucket | dict[str, Any] | None = None) -> m.Bucket:

@@ -2563,6 +2563,15 @@ class ReplicationTarget(_Message):
     rules: Sequence[ReplicationTarget.Rule]
     def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., arn: str | None = ..., all: bool | None = ..., permanent_deletes: bool | None = ..., rules: Sequence[ReplicationTarget.Rule | dict[str, Any]] | None = ...) -> None: ...
 
+class ReportUsageRequest(_Message):
+    by: str
+    tag: str
+    since_unix_ms: int
+    until_unix_ms: int
+    interval: str
+    name: str
+    def __init__(self, *, by: str | None = ..., tag: str | None = ..., since_unix_ms: int | None = ..., until_unix_ms: int | None = ..., interval: str | None = ..., name: str | None = ...) -> None: ...
+
 class ResetRecordRequest(_Message):
     key: str
     def __init__(self, *, key: str | None = ...) -> None: ...
@@ -2873,6 +2882,11 @@ class StoreReplicationRule(_Message):
     remote_prefix: str
     def __init__(self, *, destination: str | None = ..., permanent_deletes: bool | None = ..., only_new: bool | None = ..., remote_prefix: str | None = ...) -> None: ...
 
+class StoredBytes(_Message):
+    storage_class: str
+    size_bytes: int
+    def __init__(self, *, storage_class: str | None = ..., size_bytes: int | None = ...) -> None: ...
+
 class SwitchOptions(_Message):
     destination: str
     access_key_id: str
@@ -3008,6 +3022,14 @@ class TraceResponse(_Message):
     node_error: str
     def __init__(self, *, time: str | None = ..., event: str | None = ..., id: str | None = ..., origin: str | None = ..., operation: str | None = ..., method: str | None = ..., bucket: str | None = ..., key: str | None = ..., version_id: str | None = ..., detail: str | None = ..., status: int | None = ..., error: str | None = ..., duration_us: int | None = ..., received_bytes: int | None = ..., sent_bytes: int | None = ..., peer: str | None = ..., access_key: str | None = ..., account: str | None = ..., user_agent: str | None = ..., truncated: bool | None = ..., count: int | None = ..., admin_method: str | None = ..., node: str | None = ..., node_error: str | None = ...) -> None: ...
 
+class Traffic(_Message):
+    requests: int
+    client_errors: int
+    server_errors: int
+    received_bytes: int
+    sent_bytes: int
+    def __init__(self, *, requests: int | None = ..., client_errors: int | None = ..., server_errors: int | None = ..., received_bytes: int | None = ..., sent_bytes: int | None = ...) -> None: ...
+
 class UndeleteRequest(_Message):
     target: builtins.bytes
     exact: bool
@@ -3082,6 +3104,32 @@ class UpdateUserRequest(_Message):
     secret: str
     edited: User
     def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., display_name: str | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., minio_rules: bool | None = ..., secret: str | None = ..., edited: User | dict[str, Any] | None = ...) -> None: ...
+
+class UsageInterval(_Message):
+    begin_unix_ms: int
+    traffic: Traffic
+    stored_bytes: int
+    def __init__(self, *, begin_unix_ms: int | None = ..., traffic: Traffic | dict[str, Any] | None = ..., stored_bytes: int | None = ...) -> None: ...
+
+class UsageReport(_Message):
+    since_unix_ms: int
+    until_unix_ms: int
+    interval: str
+    rows: Sequence[UsageRow]
+    intervals: Sequence[UsageInterval]
+    own_only: bool
+    unreadable_records: int
+    def __init__(self, *, since_unix_ms: int | None = ..., until_unix_ms: int | None = ..., interval: str | None = ..., rows: Sequence[UsageRow | dict[str, Any]] | None = ..., intervals: Sequence[UsageInterval | dict[str, Any]] | None = ..., own_only: bool | None = ..., unreadable_records: int | None = ...) -> None: ...
+
+class UsageRow(_Message):
+    name: str
+    user: str
+    traffic: Traffic
+    stored_bytes: int
+    classes: Sequence[StoredBytes]
+    growth_bytes: int
+    average_stored_bytes: int
+    def __init__(self, *, name: str | None = ..., user: str | None = ..., traffic: Traffic | dict[str, Any] | None = ..., stored_bytes: int | None = ..., classes: Sequence[StoredBytes | dict[str, Any]] | None = ..., growth_bytes: int | None = ..., average_stored_bytes: int | None = ...) -> None: ...
 
 class User(_Message):
     name: str
