@@ -13,6 +13,7 @@ namespace ballast::s3 {
 
 class Router;
 class TrafficHistory;
+class UsageMeter;
 
 // Makes the options of a client those that an endpoint wants: a request outlives a change of leader and a lost
 // chunk server, but is not held for longer than its sender waits; and many go on side by side, each with little
@@ -33,6 +34,7 @@ class Endpoint {
   // For the console.
   Router& router();
   TrafficHistory& traffic();
+  UsageMeter* usage_meter();  // null if it counts no usage
   std::vector<Drainable*> drainables();
   // Refuses the requests that wait for admission, so that no port waits for them when it stops.
   void StopQueueing();

@@ -52,6 +52,7 @@ class Router {
     const Caller* caller = nullptr;     // null: the store itself, which no policy or quota binds
     bool names_bucket = true;           // false, only without a caller: `name` is not looked up
     AdmissionTicket* ticket = nullptr;  // for a caller that reports its waits for the client
+    Bucket* found_bucket = nullptr;     // if not null, receives RequestRecord::found_bucket
   };
   // Admits and authorizes it like any other, and then runs `handler` in place of the operation's own.
   // A handler that calls Call::AwaitTurn may be run again.

@@ -41,6 +41,7 @@ struct EndpointOptions {
   std::shared_ptr<const config::Process> process = nullptr;  // null: no audit webhooks or restarts
   // A bucket's default encryption is stored even if its key is unavailable; writes fail until it is back.
   bool accepts_unavailable_keys = false;
+  bool counts_usage = true;
 };
 
 }  // namespace ballast::s3

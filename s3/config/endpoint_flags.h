@@ -25,6 +25,7 @@ struct EndpointFlags {
   std::string access_log;
   std::string audit_log;
   bool no_request_metrics = false;
+  bool no_usage = false;
   std::vector<std::string> trusted_proxies = {};
   std::string website_address = "";
   std::vector<std::string> website_domains = {};

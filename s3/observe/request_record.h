@@ -10,6 +10,11 @@
 
 namespace ballast::s3 {
 
+struct Bucket;
+namespace iam {
+struct Principal;
+}  // namespace iam
+
 // A finished request to the S3 endpoint or the console. It has no secret, signature or query string.
 // The strings are valid only during OnRequest. Those marked "input" are arbitrary bytes from the client.
 struct RequestRecord {
@@ -38,6 +43,9 @@ struct RequestRecord {
   absl::string_view account;
   absl::Span<const EntryOutcome> entries;  // input: of DeleteObjects
   absl::string_view admin_method = {};     // of the admin API, such as "SetQuota"
+  // Whose usage it is. Both are null unless it is an S3 operation, and empty until they were found.
+  const iam::Principal* principal = nullptr;
+  const Bucket* found_bucket = nullptr;  // of a view: its source
 };
 
 // Implementations are thread-safe and do not block: they run on the thread of the request.

@@ -4765,7 +4765,7 @@ export interface UpdateUserRequest {
 export interface UsageInterval {
   begin_unix_ms: number;
   traffic?: Traffic;
-  /** the last measurement in it; absent if there is none */
+  /** at its end; absent if they were not measured */
   stored_bytes?: number;
 }
 
@@ -4799,7 +4799,7 @@ export interface UsageRow {
   classes: StoredBytes[];
   /** of stored_bytes, since the first measurement in the range */
   growth_bytes: number;
-  /** over the intervals with a measurement */
+  /** of the measurements at the ends of the intervals */
   average_stored_bytes: number;
 }
 

@@ -33,5 +33,6 @@ void AddRestoreCopyVerb(client::Verbs& verbs);
 void AddClockVerb(client::Verbs& verbs);
 void AddConfirmCopyVerb(client::Verbs& verbs);
 void AddTraceVerb(client::Verbs& verbs);
+void AddUsageVerb(client::Verbs& verbs);
 
 }  // namespace ballast::s3
