@@ -5,9 +5,9 @@ ballast_library(ballast_logic
   SOURCES
     cli_options.cc command.cc
     buckets/settings.cc
-    cluster/cluster_verbs.cc cluster/group_verbs.cc cluster/protection_verb.cc cluster/server_arguments.cc
-    cluster/server_verbs.cc
-    objects/folder_transfer.cc objects/object_verbs.cc objects/s3_names.cc objects/version_list.cc
+    cluster/cluster_verbs.cc cluster/group_verbs.cc cluster/protection_verb.cc
+    cluster/server_arguments.cc cluster/server_verbs.cc
+    objects/folder_transfer.cc objects/listing.cc objects/object_verbs.cc objects/s3_names.cc
     output/group_text.cc output/json_output.cc output/progress_bar.cc output/protection_text.cc
     output/status_summary.cc output/text_output.cc output/upgrade_text.cc
   DEPS importer_logic)

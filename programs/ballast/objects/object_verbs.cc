@@ -12,7 +12,6 @@
 #include "absl/strings/str_split.h"
 #include "catalog/protocol/version_ids.h"
 #include "client/health/findings.h"
-#include "client/object/object_lister.h"
 #include "client/object/replica_counts.h"
 #include "client/object/versions.h"
 #include "common/base/printable.h"
@@ -24,9 +23,9 @@
 #include "common/types/objects/key.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/objects/folder_transfer.h"
+#include "programs/ballast/objects/listing.h"
 #include "programs/ballast/objects/object_path.h"
 #include "programs/ballast/objects/s3_names.h"
-#include "programs/ballast/objects/version_list.h"
 #include "programs/ballast/output/json_output.h"
 #include "programs/ballast/output/progress_bar.h"
 #include "programs/ballast/output/text_output.h"
@@ -37,8 +36,6 @@
 namespace ballast::client {
 namespace {
 
-// Objects fetched and printed at once by ls.
-constexpr size_t kListStep = 1000;
 constexpr char kNoBucketHelp[] = "Allow a key outside all buckets, which S3 clients do not see";
 
 // What a person is told of bytes that were stored as `key`.
@@ -143,50 +140,6 @@ absl::Status RunReplicas(Command& command) {
                     " skipped (inline, stored with the metadata)");
   }
   return PrintEither(command, PrefixReplicasJson(options.key, options.replicas, done), text + "\n");
-}
-
-absl::Status RunLs(Command& command) {
-  const CliOptions& options = command.options;
-  if (options.versions) return ListVersions(command);
-  ListOptions list;
-  list.prefix = options.prefix;
-  list.start_after = options.start_after;
-  list.delimiter = options.delimiter;
-  list.as_of = command.as_of;
-  list.cancel = &command.cancel;
-  ObjectLister lister = command.client->Lister(list);
-  // What is copied from a terminal goes into a shell; what a program reads is lines.
-  const auto shown = ::isatty(STDOUT_FILENO) != 0 ? ShellWord : PrintableKey;
-  const bool with_reserved = IsReservedKey(options.prefix);
-  uint64_t left = options.limit == 0 ? UINT64_MAX : options.limit;
-  while (left > 0) {
-    const size_t step = std::min<uint64_t>(left, kListStep);
-    ASSIGN_OR_RETURN(auto objects, lister.Next(step));
-    std::string text;
-    for (v1::ObjectInfo& object : objects) {
-      if (!command.view.empty())
-        object.mutable_key()->replace(0, object.key().find('/'), command.view);
-      if (!with_reserved && IsReservedKey(object.key())) {
-        continue;
-      }
-      --left;
-      object = command.objects->Shown(object);
-      if (options.null) {
-        text.append(object.key()).push_back('\0');
-      } else if (options.json) {
-        absl::StrAppend(&text, ObjectJson(object), "\n");
-      } else if (options.long_form) {
-        text += ObjectLine(object, shown(object.key()));
-      } else {
-        absl::StrAppend(&text, shown(object.key()), "\n");
-      }
-    }
-    RETURN_IF_ERROR(options.null ? PrintBytes(text) : Print(text));
-    if (objects.size() < step) {
-      break;
-    }
-  }
-  return absl::OkStatus();
 }
 
 std::string LayoutOfChunk(const v1::ChunkInfo& chunk) {

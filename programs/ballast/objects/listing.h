@@ -6,7 +6,7 @@
 
 namespace ballast::client {
 
-// `ballast ls --versions`.
-absl::Status ListVersions(Command& command);
+// `ballast ls`.
+absl::Status RunLs(Command& command);
 
 }  // namespace ballast::client
