@@ -39,8 +39,8 @@ if(BALLAST_GRPC)
       methods/buckets/bucket_status.cc methods/buckets/buckets.cc methods/buckets/key_history.cc
       methods/buckets/forks.cc
       methods/buckets/snapshots.cc methods/buckets/undo.cc methods/buckets/webhooks.cc
-      methods/cluster/checks.cc methods/cluster/configuration.cc methods/cluster/encryption.cc
-      methods/cluster/members.cc methods/cluster/nodes.cc methods/cluster/protection.cc
+      methods/cluster/checks.cc methods/cluster/classes.cc methods/cluster/configuration.cc
+      methods/cluster/encryption.cc methods/cluster/members.cc methods/cluster/nodes.cc methods/cluster/protection.cc
       methods/cluster/rotation.cc methods/cluster/servers.cc methods/cluster/status.cc
       methods/identity/effective_rights.cc methods/identity/identities.cc methods/identity/identity_plan.cc
       methods/identity/identity_transfer.cc methods/identity/keys.cc methods/identity/named_policies.cc

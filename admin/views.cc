@@ -216,11 +216,7 @@ std::vector<ProtectionRow> ProtectionRows(const client::ProtectionStatus& status
     ProtectionRow& row = rows.emplace_back();
     row.bucket = protection.bucket();
     row.failures = row.bucket.empty() ? of_store : protection.failures();
-    row.setting = protection.mode() == v1::ERASURE_MODE_FIXED
-                      ? ErasureProfile::Of(protection).ToString()
-                  : protection.mode() == v1::ERASURE_MODE_AUTO    ? "auto"
-                  : protection.mode() == v1::ERASURE_MODE_COMPACT ? "compact"
-                                                                  : "off";
+    row.setting = ErasureSetting(protection);
     for (const v1::ProtectionState::Profile& profile : status.state.profiles()) {
       if (profile.bucket() == row.bucket) row.profile = ErasureProfile::Of(profile);
     }
@@ -228,6 +224,12 @@ std::vector<ProtectionRow> ProtectionRows(const client::ProtectionStatus& status
   }
   if (rows.empty()) rows.push_back({"", of_store, "off", {}});
   return rows;
+}
+
+std::string ErasureSetting(const v1::Protection& protection) {
+  if (protection.mode() == v1::ERASURE_MODE_FIXED) return ErasureProfile::Of(protection).ToString();
+  if (protection.mode() == v1::ERASURE_MODE_AUTO) return "auto";
+  return protection.mode() == v1::ERASURE_MODE_COMPACT ? "compact" : "off";
 }
 
 std::string LayoutName(ErasureProfile profile) {

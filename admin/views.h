@@ -46,6 +46,8 @@ struct ProtectionRow {
 };
 
 std::vector<ProtectionRow> ProtectionRows(const client::ProtectionStatus& status);
+// As --erasure takes it.
+std::string ErasureSetting(const v1::Protection& protection);
 // "K+M" or "replicas".
 std::string LayoutName(ErasureProfile profile);
 api::ProtectionReport ReportOf(const client::ProtectionStatus& status);

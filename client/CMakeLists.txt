@@ -8,8 +8,8 @@ ballast_library(client_logic
     admin/server_names.cc admin/shard_arrival.cc
     backup/backup_file.cc backup/save.cc
     chunk/chunk_transport.cc chunk/chunk_upload.cc
-    health/capacity.cc health/cluster_nodes.cc health/findings.cc health/machine_findings.cc health/may_stop.cc
-    health/new_objects.cc health/protection.cc health/redundancy_rules.cc health/store_findings.cc
+    health/capacity.cc health/classes.cc health/cluster_nodes.cc health/findings.cc health/machine_findings.cc
+    health/may_stop.cc health/new_objects.cc health/protection.cc health/redundancy_rules.cc health/store_findings.cc
     master/gathering_master_api.cc master/metadata_batch.cc master/metadata_client.cc
     master/metadata_sessions.cc master/retry_loop.cc master/routing_cache.cc master/shardctl_source.cc
     master/writer_scope.cc

@@ -40,6 +40,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
 ballast_protos(MESSAGES gateway_protos
   FILES
     admin_options.proto
+    admin_classes.proto
     admin_clock.proto
     admin_cluster.proto
     admin_config.proto

@@ -17,6 +17,7 @@
 #include "catalog/objects/expiry_planner.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/records/job_reports.h"
+#include "catalog/records/parallel_calls.h"
 #include "catalog/records/records.h"
 #include "client/client.h"
 #include "client/object/uploads.h"
@@ -63,6 +64,26 @@ absl::Status DeferItemFailure(const absl::Status& status, absl::Status& first) {
   return absl::OkStatus();
 }
 
+// The masters then move the data.
+absl::Status ChangeClasses(client::Client& client,
+                           const std::vector<ExpiryPlanner::ClassChange>& changes,
+                           client::Cancellation& stop) {
+  return client::CallInParallel(changes.size(), [&](int i) {
+    const ExpiryPlanner::ClassChange& change = changes[i];
+    const absl::Status status = client.UpdateMetadata(
+        change.key, {.metadata = {{kStorageClassEntry, std::string(StorageClassName(change.to))}},
+                     .if_generation_match = change.generation,
+                     .cancel = &stop,
+                     .version_id = change.version_id});
+    // What has changed since it was listed, or has no room for the entry, stays. So do versions during an upgrade.
+    const v1::Reason reason = ReasonOf(status);
+    const bool stays =
+        reason == v1::REASON_OBJECT_NOT_FOUND || reason == v1::REASON_GENERATION_MISMATCH ||
+        reason == v1::REASON_INVALID_ARGUMENT || reason == v1::REASON_VERSION_IMMUTABLE;
+    return stays ? absl::OkStatus() : status;
+  });
+}
+
 }  // namespace
 
 // Where the sweep of a bucket continues.
@@ -76,13 +97,18 @@ struct Lifecycle::Cursor {
 
   // Only at its first turn, because most sweeps end within it, and a planner copies the rules.
   void Begin(const Round& round) {
-    planner.emplace(*bucket.rules, round.now, round.clocks);
+    Replan(round);
     Add(planner->rules(), /*of_uploads=*/false);
     std::vector<LifecycleRule> aborting;
     absl::c_copy_if(*bucket.rules, std::back_inserter(aborting), [](const LifecycleRule& rule) {
       return rule.upload_age != absl::InfiniteDuration();
     });
     Add(aborting, /*of_uploads=*/true);
+  }
+
+  void Replan(const Round& round) {
+    planner.emplace(*bucket.rules, round.now, round.clocks,
+                    bucket.transition_minimum == "varies_by_storage_class");
   }
 
   void Add(const std::vector<LifecycleRule>& rules, bool of_uploads) {
@@ -299,7 +325,7 @@ bool Lifecycle::TakeTurn(Cursor& cursor, const Round& round) {
     if (IsSuperseded(more.status())) return false;
     cursor.first_failure.Update(more.status());
     // The planner may have seen only a part of its last key.
-    cursor.planner.emplace(*cursor.bucket.rules, round.now, round.clocks);
+    cursor.Replan(round);
   }
   cursor.listings.pop_front();
   cursor.after.clear();
@@ -335,6 +361,10 @@ absl::StatusOr<bool> Lifecycle::ExpireObjects(Cursor& cursor, const std::string&
   RETURN_IF_ERROR(CheckNoStep(round));
   for (const v1::ObjectInfo& entry : page.objects) planner.Add(entry, due);
   RETURN_IF_ERROR(delete_due());
+  if (const auto changes = planner.TakeTransitions(); !changes.empty()) {
+    RETURN_IF_ERROR(CheckSameRules(bucket, buckets_.FindCurrent(bucket.name)).status());
+    RETURN_IF_ERROR(DeferItemFailure(ChangeClasses(client_, changes, stop_), cursor.first_failure));
+  }
   if (page.more && !page.objects.empty()) {
     cursor.after = page.objects.back().key();
     cursor.after_id = page.objects.back().generation();

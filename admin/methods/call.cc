@@ -21,7 +21,7 @@ constexpr absl::string_view kFencedMethods[] = {
     "CreateUser",           "ImportIdentities", "PutNamedPolicy", "PutUserGroup",
     "RemoveNamedPolicy",    "RemovePolicy",     "RemoveUser",     "RemoveUserGroup",
     "SetBucketCompression", "SetBucketLimits",  "SetPolicy",      "SetQuota",
-    "SetUndoWindow",        "SetUserLimits",    "UpdateUser"};
+    "SetUndoWindow",        "SetUserLimits",    "UpdateUser",     "SetBucketClass"};
 
 // For the write fence. After a switch, an administrator can still revoke keys and create the store's own.
 v1::Writer WriterOfMethod(const Call& call, const Message& request) {
@@ -61,31 +61,19 @@ void Handlers::Insert(const Message& request, const Message& response, bool stre
 absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
   static const Handlers* const kHandlers = [] {
     auto* const handlers = new Handlers;
-    for (const auto add : {AddStatusMethods,
-                           AddServerMethods,
-                           AddProtectionMethods,
-                           AddMaintenanceMethods,
-                           AddCheckMethods,
-                           AddShardMethods,
-                           AddPoolMethods,
-                           AddNodeMethods,
-                           AddMemberMethods,
-                           AddSecurityMethods,
-                           AddIdentityMethods,
-                           AddKeyMethods,
-                           AddNamedPolicyMethods,
-                           AddUserGroupMethods,
-                           AddIdentityTransferMethods,
-                           AddExplainAccessMethod,
-                           AddBucketMethods,
-                           AddRewindMethod,
-                           AddWebhookMethods,
-                           AddEncryptionMethods,
-                           AddOpenIdMethods,
-                           AddStandbyMethods,
-                           AddDestinationMethods,
-                           AddReplicationMethods,
-                           AddReplicationProgressMethods})
+    for (const auto add : {AddStatusMethods,       AddServerMethods,
+                           AddProtectionMethods,   AddClassMethods,
+                           AddMaintenanceMethods,  AddCheckMethods,
+                           AddShardMethods,        AddPoolMethods,
+                           AddNodeMethods,         AddMemberMethods,
+                           AddSecurityMethods,     AddIdentityMethods,
+                           AddKeyMethods,          AddNamedPolicyMethods,
+                           AddUserGroupMethods,    AddIdentityTransferMethods,
+                           AddExplainAccessMethod, AddBucketMethods,
+                           AddRewindMethod,        AddWebhookMethods,
+                           AddEncryptionMethods,   AddOpenIdMethods,
+                           AddStandbyMethods,      AddDestinationMethods,
+                           AddReplicationMethods,  AddReplicationProgressMethods})
       add(*handlers);
     AddBucketOperationMethods(*handlers);
     AddSnapshotMethods(*handlers);

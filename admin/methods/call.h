@@ -109,6 +109,7 @@ class Handlers {
 void AddStatusMethods(Handlers& handlers);
 void AddServerMethods(Handlers& handlers);
 void AddProtectionMethods(Handlers& handlers);
+void AddClassMethods(Handlers& handlers);
 void AddMaintenanceMethods(Handlers& handlers);
 void AddCheckMethods(Handlers& handlers);
 void AddShardMethods(Handlers& handlers);

@@ -82,6 +82,8 @@ struct Bucket {
   std::string fork = "";  // stored: JSON, see forks.h; empty: it is none
   // Stored. It was a fork of this bucket, and lost what it inherited when it was to be deleted.
   std::string former_parent = "";
+  // Stored: that of new objects which name none; empty if it never was set. Needs ChangeRules.
+  std::string storage_class = "";
 
   RateLimits limits() const { return {requests_per_second, bytes_per_second}; }
 };

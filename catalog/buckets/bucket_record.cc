@@ -87,6 +87,11 @@ std::string EncodeBucket(const Bucket& bucket) {
   }
   if (bucket.compression.empty()) record.erase("compression");
   if (bucket.former_parent.empty()) record.erase("former_parent");
+  if (bucket.storage_class.empty()) {
+    record.erase("storage_class");
+  } else {
+    client::RequireLevel(record, kClassesLevel);
+  }
   if (bucket.fork.empty()) {
     record.erase("fork");
   } else {

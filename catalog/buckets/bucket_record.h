@@ -14,7 +14,7 @@ namespace ballast::s3 {
 inline bool HasShardRules(const Bucket& bucket) {
   return !bucket.versioning.empty() || !bucket.notification.empty() || !bucket.undo.empty() ||
          !bucket.snapshots.empty() || !bucket.replication.empty() || !bucket.compression.empty() ||
-         !bucket.encryption.empty();
+         !bucket.encryption.empty() || !bucket.storage_class.empty();
 }
 
 // The attributes to store with its record.

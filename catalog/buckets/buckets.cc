@@ -451,6 +451,8 @@ absl::Status Buckets::SendRules(const Bucket& bucket) {
     ASSIGN_OR_RETURN(const v1::Compression compression, ParseCompression(bucket.compression));
     request.mutable_rules()->set_compression(compression);
   }
+  if (!bucket.storage_class.empty())
+    request.mutable_rules()->set_storage_class(bucket.storage_class);
   if (bucket.name != kUnbucketed)
     request.mutable_rules()->set_encrypted(!bucket.encryption.empty());
   request.set_revision(bucket.generation);

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/protocol/xml.h"
 #include "common/base/status_macros.h"
@@ -87,6 +88,40 @@ absl::Status ParseNoncurrent(pugi::xml_node action, LifecycleRule& rule) {
   rule.noncurrent_age = age;
   rule.noncurrent_kept = kept;
   return absl::OkStatus();
+}
+
+// Clients omit a number of 0, or send it beside a date.
+absl::StatusOr<Transition> ParseTransition(pugi::xml_node action) {
+  Transition parsed{.of_noncurrent = absl::string_view(action.name()) != "Transition"};
+  const char* const days_name = parsed.of_noncurrent ? "NoncurrentDays" : "Days";
+  RETURN_IF_ERROR(CheckChildren(
+      action,
+      {"StorageClass", days_name, parsed.of_noncurrent ? "NewerNoncurrentVersions" : "Date"}));
+  parsed.to = StorageClassNamed(TextOf(action, "StorageClass"));
+  if (parsed.to == StorageClass::kStandard) {
+    return MakeError(
+        kInvalidStorageClass,
+        absl::StrCat("a transition needs one of the storage classes ",
+                     absl::StrJoin(absl::MakeSpan(kStorageClassNames).subspan(1), ", ")));
+  }
+  int32_t days = 0;
+  if (action.child(days_name) &&
+      (!absl::SimpleAtoi(TextOf(action, days_name), &days) || days < 0)) {
+    return MakeError(kInvalidArgument, absl::StrCat(days_name, " must be 0 or more"));
+  }
+  if (action.child("NewerNoncurrentVersions") &&
+      (!absl::SimpleAtoi(TextOf(action, "NewerNoncurrentVersions"), &parsed.noncurrent_kept) ||
+       parsed.noncurrent_kept > kNewerNoncurrentMax)) {
+    return MakeError(kInvalidArgument, "NewerNoncurrentVersions must be at most 100");
+  }
+  parsed.date = DateOf(action);
+  if (!action.child("Date")) {
+    parsed.age = absl::Hours(24) * days;
+  } else if (days > 0 || parsed.date == absl::InfiniteFuture()) {
+    return MakeError(kMalformedXml,
+                     "a Transition has Days, or a Date such as 2030-01-01T00:00:00Z");
+  }
+  return parsed;
 }
 
 bool FiltersByPrefixOnly(const LifecycleRule& rule) {
@@ -171,10 +206,13 @@ absl::Status CheckLifecycleRule(pugi::xml_node rule, pugi::xml_node stored) {
   const bool is_stored = absl::c_any_of(stored.children("Rule"), [&](pugi::xml_node old) {
     return TransitionsNoncurrent(old) && TextOf(old, "ID") == TextOf(rule, "ID");
   });
-  return rule.child("Transition") || (TransitionsNoncurrent(rule) && !is_stored)
-             ? MakeError(kNotImplemented,
-                         "all objects are stored alike, so there are no transitions")
-             : absl::OkStatus();
+  for (const pugi::xml_node action : rule.children("Transition")) {
+    RETURN_IF_ERROR(ParseTransition(action).status());
+  }
+  for (const pugi::xml_node action : rule.children("NoncurrentVersionTransition")) {
+    if (!is_stored) RETURN_IF_ERROR(ParseTransition(action).status());
+  }
+  return absl::OkStatus();
 }
 
 template <typename TimeOf>
@@ -187,6 +225,11 @@ Expiry Earliest(absl::Span<const LifecycleRule> rules, TimeOf time_of) {
 }
 
 }  // namespace
+
+absl::Time Transition::TimeFor(uint64_t since_unix_ms) const {
+  return age == absl::ZeroDuration() ? absl::InfinitePast()
+                                     : std::min(date, MidnightAfter(since_unix_ms, age));
+}
 
 bool LifecycleRule::Selects(absl::string_view key, const FilterFacts& facts) const {
   if (!absl::StartsWith(key, prefix) ||
@@ -269,6 +312,12 @@ std::vector<LifecycleRule> ParseLifecycle(absl::string_view rules) {
     }
     one->id = TextOf(rule, "ID");
     ParseNoncurrent(rule.child("NoncurrentVersionExpiration"), *one).IgnoreError();
+    for (const char* name : {"Transition", "NoncurrentVersionTransition"}) {
+      for (const pugi::xml_node action : rule.children(name)) {
+        if (const auto found = ParseTransition(action); found.ok())
+          one->transitions.push_back(*found);
+      }
+    }
     parsed.push_back(*std::move(one));
   }
   return parsed;

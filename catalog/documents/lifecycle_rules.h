@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "catalog/documents/tags.h"
+#include "common/types/objects/storage_class.h"
 
 namespace ballast::s3 {
 
@@ -21,7 +22,19 @@ struct FilterFacts {
   Tags tags = {};
 };
 
-// What a bucket's rules (the XML of LifecycleConfiguration) remove.
+// A Transition or NoncurrentVersionTransition. The fields are as in LifecycleRule.
+struct Transition {
+  StorageClass to = StorageClass::kStandard;
+  bool of_noncurrent = false;
+  absl::Duration age = absl::InfiniteDuration();
+  absl::Time date = absl::InfiniteFuture();
+  uint32_t noncurrent_kept = 0;
+
+  // An age of 0 days is not rounded.
+  absl::Time TimeFor(uint64_t since_unix_ms) const;
+};
+
+// What a bucket's rules (the XML of LifecycleConfiguration) remove, or move to another class.
 struct LifecycleRule {
   std::string prefix;
   absl::Duration object_age = absl::InfiniteDuration();  // since the last change
@@ -35,6 +48,7 @@ struct LifecycleRule {
   uint32_t noncurrent_kept = 0;       // the newest noncurrent entries stay, whatever their age
   bool removes_sole_markers = false;  // at once; otherwise object_age and object_date apply to them
   bool expires_all_versions = false;  // an expired object takes its key's older entries with it
+  std::vector<Transition> transitions = {};
 
   bool Selects(absl::string_view key, const FilterFacts& facts) const;
 
@@ -58,8 +72,8 @@ Expiry UploadExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key
                     uint64_t begun_unix_ms);
 
 // OK if the rules are valid and each enabled one can be carried out as written.
-// MalformedXML, InvalidArgument, InvalidRequest, NotImplemented. Clients send back the rules that they
-// do not change, so a NoncurrentVersionTransition is accepted in a rule that has one in `stored`.
+// MalformedXML, InvalidArgument, InvalidRequest, InvalidStorageClass. Clients send back the rules that they
+// do not change, so any NoncurrentVersionTransition is accepted in a rule that has one in `stored`.
 absl::Status CheckLifecycle(pugi::xml_node rules, absl::string_view stored = "");
 
 // The rules that are in force. Pure.

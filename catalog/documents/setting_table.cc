@@ -17,6 +17,7 @@
 #include "catalog/protocol/xml.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/types/cluster/class_map.h"
 
 namespace ballast::s3::setting {
 namespace {
@@ -115,6 +116,15 @@ std::vector<Row> MakeRows() {
        .import = kByAdminApi,
        .minio = kNotInMinio,
        .apply = FileFields{"compression"}},
+      {.name = "storage class",
+       .fields = {{"storage_class", &Bucket::storage_class}},
+       .check = [](const Bucket& bucket, Node) { return ValidateClassName(bucket.storage_class); },
+       .undo = kRestored,
+       .standby = kShardRuleAtOnce,
+       .replication = kByStandby,
+       .import = Excluded{"the source's classes need not exist here"},
+       .minio = kNotInMinio,
+       .apply = FileFields{"storage_class"}},
       {.name = "tags",
        .fields = {{"tagging", &Bucket::tagging}},
        .subresource = "tagging",

@@ -6,17 +6,32 @@
 
 #include "absl/strings/match.h"
 #include "catalog/objects/object_facts.h"
+#include "common/base/byte_units.h"
 
 namespace ballast::s3 {
+namespace {
 
-ExpiryPlanner::ExpiryPlanner(std::vector<LifecycleRule> rules, absl::Time now, ClockHistory clocks)
-    : rules_(std::move(rules)), now_(now), clocks_(std::move(clocks)) {
+// As in Amazon S3, smaller objects keep their class unless the rule's filter has a size.
+constexpr uint64_t kTransitionBytesMin = KiB(128);
+
+}  // namespace
+
+ExpiryPlanner::ExpiryPlanner(std::vector<LifecycleRule> rules, absl::Time now, ClockHistory clocks,
+                             bool archives_small)
+    : rules_(std::move(rules)),
+      now_(now),
+      clocks_(std::move(clocks)),
+      archives_small_(archives_small) {
   for (LifecycleRule& rule : rules_) {
     if (!clocks_.HasReached(rule.object_date, now_)) rule.object_date = absl::InfiniteFuture();
+    std::erase_if(rule.transitions, [this](const Transition& one) {
+      return one.age == absl::InfiniteDuration() && !clocks_.HasReached(one.date, now_);
+    });
   }
   std::erase_if(rules_, [this](const LifecycleRule& rule) {
     return rule.object_age == absl::InfiniteDuration() && now_ < rule.object_date &&
-           rule.noncurrent_age == absl::InfiniteDuration() && !rule.removes_sole_markers;
+           rule.noncurrent_age == absl::InfiniteDuration() && !rule.removes_sole_markers &&
+           rule.transitions.empty();
   });
   // The first due rule decides, so those that delete the most come first.
   std::ranges::stable_sort(rules_, {}, [](const LifecycleRule& rule) {
@@ -40,6 +55,27 @@ const LifecycleRule* ExpiryPlanner::DueRule(const v1::ObjectInfo& entry,
   return due == rules_.end() ? nullptr : &*due;
 }
 
+void ExpiryPlanner::PlanTransition(const v1::ObjectInfo& entry, uint64_t since_unix_ms) {
+  // What a fork inherits is stored by its parent.
+  if (entry.is_delete_marker() || !entry.parent_key().empty()) return;
+  const StorageClass now = StorageClassNamed(StorageClassOf(entry));
+  StorageClass next = now;
+  for (const LifecycleRule& rule : rules_) {
+    for (const Transition& one : rule.transitions) {
+      const bool takes_small = rule.size_above.has_value() || rule.size_below.has_value() ||
+                               (archives_small_ && one.to >= StorageClass::kGlacier);
+      if (one.to > next && one.of_noncurrent == (entry.noncurrent_unix_ms() != 0) &&
+          newer_noncurrent_ >= one.noncurrent_kept && now_ >= one.TimeFor(since_unix_ms) &&
+          (takes_small || PlainSizeOf(entry) >= kTransitionBytesMin) &&
+          rule.Selects(absl::string_view(key_).substr(key_.find('/') + 1),
+                       {PlainSizeOf(entry), DecodeTags(MetadataOf(entry, kTaggingName))})) {
+        next = one.to;
+      }
+    }
+  }
+  if (next != now) transitions_.push_back({key_, entry.version_id(), entry.generation(), next});
+}
+
 void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletion>& deletions) {
   if (entry.key() != key_) {
     Finish(deletions);
@@ -55,6 +91,7 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
       !object_.empty() && now_ >= absl::FromUnixMillis(static_cast<int64_t>(since)) + object_age_;
   const LifecycleRule* const rule = goes_with_object ? nullptr : DueRule(entry, since);
   if (!goes_with_object && rule == nullptr) {
+    PlanTransition(entry, since);
     if (is_noncurrent) {
       ++newer_noncurrent_;
       marker_.reset();

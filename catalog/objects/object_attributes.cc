@@ -50,7 +50,7 @@ constexpr ObjectAttribute kRows[] = {
                By("PlanUpload"), By("PlanUpload"), kUnlisted, By("ReadAttributes")}},
     {.name = "x-ballast-storage-class",
      .rules = {By("NewObjectMetadata"), kAsIs, kFromRequest, kAsIs,
-               kAsIs, No("a class could archive the copy"), No("all classes are stored alike"),
+               kAsIs, No("a class could archive the copy"), No("each store has its own transitions"),
                No("the source's classes need not exist here")},
      .header = "x-amz-storage-class"},
 

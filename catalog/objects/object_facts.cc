@@ -171,6 +171,7 @@ void DescribeObject(const v1::ObjectInfo& object, bool checksums,
     } else if (IsChecksumName(entry.name())) {
       if (checksums) response.AddHeader(entry.name(), entry.value());
     } else if (AttributeOf(entry.name()).PassesAsIs(ObjectPath::kRead)) {
+      if (entry.name() == kStorageClassEntry && entry.value() == "STANDARD") continue;
       const std::string name = HeaderOfEntry(entry.name());
       has_type |= name == "content-type";
       if (!is_replaced(name)) response.AddHeader(name, entry.value());

@@ -16,6 +16,7 @@
 #include "client/object/object_reader.h"
 #include "client/object/object_writer.h"
 #include "common/types/objects/encryption_names.h"
+#include "common/types/objects/storage_class.h"
 #include "protos/master_service.pb.h"
 #include "protos/uploads.pb.h"
 
@@ -40,8 +41,6 @@ inline constexpr char kRedirectName[] = "x-amz-website-redirect-location";
 inline constexpr char kChecksumPrefix[] = "x-amz-checksum-";
 inline constexpr char kChecksumAlgorithmName[] = "x-amz-checksum-algorithm";  // of an upload
 inline constexpr char kChecksumTypeName[] = "x-amz-checksum-type";
-// Further entries that the endpoint keeps for itself. A copy does not inherit them.
-inline constexpr char kStorageClassName[] = "x-ballast-storage-class";  // absent for STANDARD
 // Those of an encrypted object (catalog/FORMATS.md). Every one has the first.
 inline constexpr const char* kEncryptionName = kEncryptionEntry;
 inline constexpr char kPlainSizeName[] = "x-ballast-plain-size";
@@ -67,10 +66,10 @@ bool IsPrivate(const Facts& facts) {
   return MetadataOf(facts, kAclName) == kPrivate;
 }
 
-// Of an object or upload: the name that it was given. All classes are stored alike.
+// Of an object or upload: the name that it was given.
 template <typename Facts>
 absl::string_view StorageClassOf(const Facts& facts) {
-  const absl::string_view name = MetadataOf(facts, kStorageClassName);
+  const absl::string_view name = MetadataOf(facts, kStorageClassEntry);
   return name.empty() ? "STANDARD" : name;
 }
 

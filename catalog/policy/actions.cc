@@ -115,7 +115,7 @@ constexpr absl::string_view kAdminActionsOnBuckets[] = {
     "admin:RemoveSnapshot", "admin:RemoveView",      "admin:Rewind",
     "admin:SetPolicy",      "admin:SetReplicas",     "admin:SetUndoWindow",
     "admin:Undelete",       "admin:SetBucketLimits", "admin:SetBucketCompression",
-    "admin:DetachFork"};
+    "admin:DetachFork",     "admin:SetBucketClass"};
 
 }  // namespace
 

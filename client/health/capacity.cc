@@ -15,8 +15,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/admin/disk_states.h"
+#include "client/health/classes.h"
 #include "common/base/byte_units.h"
 #include "common/types/chunks/profile_choice.h"
+#include "common/types/cluster/class_map.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/cluster/server_place.h"
 
@@ -38,8 +40,10 @@ using FileSystems =
 using DisksByDomain = std::map<std::string, uint32_t>;
 
 // Also counts the disks that the masters expect to work again, which is how they spread a stripe.
-FileSystems FileSystemsInService(const ClusterStatus& status, bool& starting,
-                                 DisksByDomain& expected) {
+FileSystems FileSystemsInService(const ClusterStatus& status, std::optional<StorageClass> of,
+                                 bool& starting, DisksByDomain& expected) {
+  const std::set<std::string> of_class =
+      of.has_value() ? ServersOfClass(status.registry, *of) : std::set<std::string>();
   const std::set<std::string> of_nodes = ServersOfNodes(status);
   std::map<std::string, const v1::ServerStatus*> reported;
   for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
@@ -49,6 +53,7 @@ FileSystems FileSystemsInService(const ClusterStatus& status, bool& starting,
     starting |= disk.kind == Kind::kStarting;
     const v1::ServerStatus* const server = reported[disk.server_id];
     if (server == nullptr || !disk.in_service()) continue;
+    if (of.has_value() && !of_class.contains(disk.server_id)) continue;
     const std::string domain =
         disk.zone.empty() ? std::string(HostOfAddress(server->address())) : disk.zone;
     ++expected[domain];
@@ -69,14 +74,22 @@ std::vector<uint32_t> CountsOf(const DisksByDomain& disks) {
 
 // Replicas as 1 + m. None if the store has protections and no leader said what they mean.
 std::optional<ErasureProfile> ProfileOfNewObjects(
-    const v1::Settings& settings, const std::vector<MaintenanceClient::OfGroup>& groups,
-    const std::vector<uint32_t>& accepting, const std::vector<uint32_t>& expected) {
+    const v1::Registry& registry, const std::vector<MaintenanceClient::OfGroup>& groups,
+    StorageClass of, const std::vector<uint32_t>& accepting,
+    const std::vector<uint32_t>& expected) {
+  const v1::Settings& settings = registry.settings();
   if (!settings.protections().empty() && groups.empty()) return std::nullopt;
   const size_t disks = absl::c_accumulate(accepting, size_t{0});
   const auto fits = [&](uint32_t fragments) {
     return fragments <= disks &&
            SpreadLimit(accepting, fragments) <= SpreadLimit(expected, fragments);
   };
+  if (of != StorageClass::kStandard) {
+    const ErasureProfile profile = ErasureProfile::Of(StateOfClass(groups, of));
+    if (profile.coded() && fits(profile.fragments())) return profile;
+    return ErasureProfile{
+        1, ClassMap(registry).replicas(of).value_or(settings.default_replicas()) - 1};
+  }
   for (const MaintenanceClient::OfGroup& group : groups) {
     for (const v1::ProtectionState::Profile& rule : group.maintenance.protection().profiles()) {
       const ErasureProfile profile = ErasureProfile::Of(rule);
@@ -105,14 +118,15 @@ std::set<std::string> ServersOfNodes(const ClusterStatus& status) {
 }
 
 v1::Capacity MeasureCapacity(const ClusterStatus& status,
-                             const std::vector<MaintenanceClient::OfGroup>& groups) {
+                             const std::vector<MaintenanceClient::OfGroup>& groups,
+                             std::optional<StorageClass> of) {
   v1::Capacity capacity;
   if (!status.servers.ok()) return capacity;
   bool starting = false;
   DisksByDomain expected;
   DisksByDomain accepting;
   std::map<std::string, std::vector<uint64_t>> free_by_domain;
-  for (const auto& [key, disks] : FileSystemsInService(status, starting, expected)) {
+  for (const auto& [key, disks] : FileSystemsInService(status, of, starting, expected)) {
     const v1::ServerStatus& server = *disks.front().server;
     capacity.set_total_bytes(capacity.total_bytes() + server.capacity_bytes());
     capacity.set_used_bytes(capacity.used_bytes() + server.used_bytes());
@@ -127,8 +141,8 @@ v1::Capacity MeasureCapacity(const ClusterStatus& status,
     }
   }
   const std::vector<uint32_t> counts = CountsOf(accepting);
-  const std::optional<ErasureProfile> profile =
-      ProfileOfNewObjects(status.registry.settings(), groups, counts, CountsOf(expected));
+  const std::optional<ErasureProfile> profile = ProfileOfNewObjects(
+      status.registry, groups, of.value_or(StorageClass::kStandard), counts, CountsOf(expected));
   if (starting || !status.controller.ok() || !profile.has_value()) return capacity;
 
   FailureDomains free;

@@ -10,6 +10,7 @@
 #include "client/admin/maintenance_client.h"
 #include "client/health/findings.h"
 #include "client/public/client.h"
+#include "common/types/objects/storage_class.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::client {
@@ -18,9 +19,11 @@ namespace ballast::client {
 std::set<std::string> ServersOfNodes(const ClusterStatus& status);
 
 // The space of the disks in service, and what still fits on them. The erasure profile comes from
-// `groups`; without it the usable space of a store that has protections is not known. Pure.
+// `groups`; without it the usable space of a store that has protections is not known. With a class, only its
+// disks count. Pure.
 v1::Capacity MeasureCapacity(const ClusterStatus& status,
-                             const std::vector<MaintenanceClient::OfGroup>& groups);
+                             const std::vector<MaintenanceClient::OfGroup>& groups,
+                             std::optional<StorageClass> of = std::nullopt);
 
 // What `--erasure compact` would save in a healthy store of ballastd. None if that is nothing, if
 // the data would survive less, or if the store has an erasure setting. Pure.

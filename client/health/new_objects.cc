@@ -10,6 +10,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "client/health/classes.h"
 #include "common/types/chunks/erasure_profile.h"
 #include "common/types/cluster/server_place.h"
 
@@ -36,6 +37,41 @@ size_t FewestPlaces(const std::vector<uint32_t>& directories, size_t pieces, siz
 
 bool IsWritable(const DiskState& disk) { return disk.kind == DiskState::Kind::kWritable; }
 
+bool IsWeakerClass(const v1::Settings& settings, const v1::ClassRule& rule) {
+  return rule.expendable() ||
+         (rule.has_protection() && rule.protection().failures() + 1 < settings.default_replicas());
+}
+
+// A class with a label may have fewer zones and devices than the store.
+void LimitToClass(const ClusterStatus& status, const std::vector<DiskState>& disks,
+                  const std::vector<MaintenanceClient::OfGroup>& groups, const v1::ClassRule& rule,
+                  NewObjects::Fatal& fatal) {
+  const StorageClass of = StorageClassNamed(rule.name());
+  const std::set<std::string> own = ServersOfClass(status.registry, of);
+  std::map<uint64_t, uint32_t> by_device;
+  std::map<std::string, uint32_t> by_zone;
+  for (const DiskState& disk : disks) {
+    if (!own.contains(disk.server_id) || !disk.in_service()) continue;
+    ++by_zone[disk.zone];
+    if (!disk.lost()) ++by_device[disk.device_id];
+  }
+  const std::vector<uint32_t> zones = DescendingCounts(by_zone);
+  const std::vector<uint32_t> devices = DescendingCounts(by_device);
+  const auto limit = [&](uint32_t pieces, uint32_t fatal_pieces, uint32_t per_zone) {
+    // With too few working disks, the class uses those of the store.
+    if (absl::c_accumulate(devices, 0u) < pieces) return;
+    fatal.zones = std::min(fatal.zones, FewestPlaces(zones, fatal_pieces, per_zone));
+    fatal.devices = std::min(fatal.devices, FewestPlaces(devices, fatal_pieces, fatal_pieces));
+  };
+  const uint32_t replicas = rule.has_protection() ? rule.protection().failures() + 1
+                                                  : status.registry.settings().default_replicas();
+  limit(replicas, replicas, 1);
+  if (const ErasureProfile profile = ErasureProfile::Of(StateOfClass(groups, of));
+      profile.coded()) {
+    limit(profile.fragments(), profile.parity + 1, SpreadLimit(zones, profile.fragments()));
+  }
+}
+
 }  // namespace
 
 std::vector<v1::Protection> WeakerBuckets(const v1::Settings& settings) {
@@ -52,14 +88,20 @@ std::vector<v1::Protection> WeakerBuckets(const v1::Settings& settings) {
 std::string DescribeWeakerBuckets(const v1::Settings& settings) {
   constexpr size_t kNamedMax = 3;
   const std::vector<v1::Protection> rules = WeakerBuckets(settings);
-  if (rules.empty()) return "";
-  std::string text = absl::StrCat("less protection is set for bucket", rules.size() > 1 ? "s" : "");
+  std::string text;
+  for (const v1::ClassRule& rule : settings.classes()) {
+    if (rule.expendable() || !IsWeakerClass(settings, rule)) continue;
+    absl::StrAppend(&text, text.empty() ? "" : ", ", "class ", rule.name(), " (survive ",
+                    rule.protection().failures(), ")");
+  }
+  if (!rules.empty())
+    absl::StrAppend(&text, text.empty() ? "" : ", ", "bucket", rules.size() > 1 ? "s" : "");
   for (size_t i = 0; i < std::min(rules.size(), kNamedMax); ++i) {
     absl::StrAppend(&text, i == 0 ? " " : ", ", rules[i].bucket(), " (survive ",
                     rules[i].failures(), ")");
   }
   if (rules.size() > kNamedMax) absl::StrAppend(&text, " and ", rules.size() - kNamedMax, " more");
-  return text;
+  return text.empty() ? "" : "less protection is set for " + text;
 }
 
 NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<DiskState>& disks,
@@ -118,6 +160,9 @@ NewObjects PredictNewObjects(const ClusterStatus& status, const std::vector<Disk
       limit(profile.parity + 1, FewestPlaces(zone_sizes, profile.parity + 1,
                                              SpreadLimit(zone_sizes, profile.fragments())));
     }
+  }
+  for (const v1::ClassRule& rule : settings.classes()) {
+    if (!IsWeakerClass(settings, rule)) LimitToClass(status, disks, groups, rule, fatal);
   }
   return result;
 }

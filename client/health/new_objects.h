@@ -13,7 +13,7 @@ namespace ballast::client {
 
 // What the masters require of a write now (services/master/fleet/write_safety.h).
 struct NewObjects {
-  // The fewest losses that can destroy a new object of any size, except in WeakerBuckets.
+  // The fewest losses that can destroy a new object of any size, except in weaker buckets and classes.
   struct Fatal {
     size_t directories = 0;
     size_t devices = 0;
@@ -27,7 +27,7 @@ struct NewObjects {
 
 // The rules of the buckets that are set to survive less than the default, the weakest first.
 std::vector<v1::Protection> WeakerBuckets(const v1::Settings& settings);
-// "less protection is set for bucket cache (survive 0)"; empty if there are none.
+// "less protection is set for bucket cache (survive 0)", also for classes that are not expendable; empty if there are none.
 std::string DescribeWeakerBuckets(const v1::Settings& settings);
 
 // Without `groups`, erasure coding is not considered. Pure.

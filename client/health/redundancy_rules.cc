@@ -14,6 +14,7 @@
 #include "client/admin/disk_states.h"
 #include "client/admin/member_status.h"
 #include "client/health/capacity.h"
+#include "client/health/classes.h"
 #include "client/health/findings.h"
 #include "client/health/machine_findings.h"
 #include "client/health/new_objects.h"
@@ -106,6 +107,7 @@ class Assessment {
     for (const Finding& finding : AssessMaintenance(status_, disks_, groups, all_readable_)) {
       Add(finding);
     }
+    for (const Finding& finding : AssessClasses(status_, groups)) Add(finding);
     if (const std::optional<Finding> security = AssessSecurity(status_)) Add(*security);
     result_.known = unknown_.empty();
     // Without a leader, redundancy is unknown rather than reduced.

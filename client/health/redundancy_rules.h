@@ -55,6 +55,9 @@ inline constexpr v1::Finding::Code kAssessedCodes[] = {
     v1::Finding::CODE_CONVERSION_INCOMPLETE,
     v1::Finding::CODE_FILES_HELD,
     v1::Finding::CODE_JOB_FAILING,
+    v1::Finding::CODE_CLASS_LACKS_DISKS,
+    v1::Finding::CODE_CLASS_FILLING,
+    v1::Finding::CODE_CLASS_MISPLACED,
 };
 
 // Decides what a store survives: the least of what its objects, each group of masters and the

@@ -97,7 +97,12 @@ Finding AssessLackOfRedundancy(const v1::Settings& settings, const std::vector<D
   if (found.objects_with_one_copy == 0) return notice(text, {});
   const std::vector<v1::Protection> weaker = WeakerBuckets(settings);
   if (weaker.empty() || weaker.front().failures() > 0) {
-    return notice(text, {"some objects asked for one copy; 'ballast replicas' changes that"});
+    const bool of_class = absl::c_any_of(settings.classes(), [](const v1::ClassRule& rule) {
+      return rule.has_protection() && rule.protection().failures() == 0 && !rule.expendable();
+    });
+    return notice(text,
+                  {of_class ? "a storage class keeps one copy; 'ballast class set' changes that"
+                            : "some objects asked for one copy; 'ballast replicas' changes that"});
   }
   return notice(
       absl::StrCat(text, "; ", DescribeWeakerBuckets(settings)),

@@ -19,6 +19,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/objects/encryption_names.h"
+#include "common/types/objects/storage_class.h"
 
 namespace ballast::client {
 namespace {
@@ -35,6 +36,12 @@ constexpr RetryLimits kAbortLimits = {
 
 // For a smaller write, asking whether it fits would take a noticeable part of its time.
 constexpr uint64_t kCheckedBytesMin = MiB(32);
+
+std::string StorageClassOfWrite(const PutOptions& put) {
+  const auto entry =
+      std::ranges::find(put.metadata, kStorageClassEntry, &MetadataPairs::value_type::first);
+  return entry == put.metadata.end() ? "" : entry->second;
+}
 
 // Whether the length may say nothing about the space. Of a stream, only the head is known.
 bool MayShrink(Source& source, absl::string_view head, const Cancellation& stop) {
@@ -119,6 +126,7 @@ absl::Status DraftWriter::Begin() {
   v1::BeginWriteRequest request;
   request.set_key(key_);
   request.set_wanted_replicas(put_.replicas);
+  request.set_storage_class(StorageClassOfWrite(put_));
   request.set_upload_id(part_.upload_id);
   request.set_part_number(part_.number);
   // With metadata_at_end, only the commit shows whether the object is encrypted.
@@ -444,6 +452,7 @@ v1::SealChunksRequest DraftWriter::MakeSeal() const {
   if (began_with_spare_) {
     request.mutable_binding()->set_key(key_);
     request.mutable_binding()->set_wanted_replicas(put_.replicas);
+    request.mutable_binding()->set_storage_class(StorageClassOfWrite(put_));
   }
   return request;
 }

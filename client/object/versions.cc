@@ -28,6 +28,10 @@ void AddUsage(const v1::BucketUsage& part, v1::BucketUsage& sum) {
   sum.set_delete_markers(sum.delete_markers() + part.delete_markers());
   sum.set_uploads(sum.uploads() + part.uploads());
   sum.set_upload_bytes(sum.upload_bytes() + part.upload_bytes());
+  sum.mutable_class_bytes()->Resize(std::max(sum.class_bytes_size(), part.class_bytes_size()), 0);
+  for (int i = 0; i < part.class_bytes_size(); ++i) {
+    sum.set_class_bytes(i, sum.class_bytes(i) + part.class_bytes(i));
+  }
 }
 
 v1::DeleteObjectRequest ToRequest(const Deletion& deletion) {

@@ -10,7 +10,7 @@ namespace ballast {
 //
 //   13  release 1.1. No group serves below it; lower levels occur only in stored data (migrations.h)
 //   14  the bucket rule `encrypted`; a shortage of space spares the undo windows of buckets; linked copies,
-//       the digests of parts, and forks
+//       the digests of parts, forks, and storage classes
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
@@ -18,5 +18,7 @@ inline constexpr FeatureLevel kFeatureLevelSupported = 14;
 
 // A disk with a link is refused by release 1.1, so links wait until there is no way back to it.
 inline constexpr FeatureLevel kLinksLevel = 14;
+
+inline constexpr FeatureLevel kClassesLevel = 14;
 
 }  // namespace ballast

@@ -69,6 +69,7 @@ class BucketPlanner {
     if (field == "limits") return PlanLimits();
     if (field == "undo") return PlanUndoWindow();
     if (field == "compression") return PlanCompression();
+    if (field == "storage_class") return PlanStorageClass();
     if (field == "anonymous") return PlanAcl();
     if (field == "policy") return PlanPolicy();
     if (field == "owner") return PlanOwner();
@@ -226,6 +227,18 @@ class BucketPlanner {
     return absl::OkStatus();
   }
 
+  absl::Status PlanStorageClass() {
+    if (!wanted_.storage_class.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
+    const auto& [wanted, line] = *wanted_.storage_class;
+    if (stored.storage_class() == (wanted == "STANDARD" ? "" : wanted)) return absl::OkStatus();
+    v1::admin::SetBucketClassRequest request;
+    request.set_bucket(wanted_.name);
+    request.set_storage_class(wanted);
+    AddCall<v1::admin::Bucket>("storage_class", line, request);
+    return absl::OkStatus();
+  }
+
   absl::Status PlanQuota() {
     if (!wanted_.quota_bytes.has_value()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
@@ -349,6 +362,7 @@ void ForEachSetting(Bucket& bucket, Visit visit) {
   visit("undo", bucket.undo_window_ms);
   visit("limits", bucket.limits);
   visit("compression", bucket.compression);
+  visit("storage_class", bucket.storage_class);
   visit("events", bucket.events);
   for (auto& [field, document] : bucket.documents) visit(field, document);
 }

@@ -29,7 +29,9 @@
 #include "common/cli/command_line.h"
 #include "common/cli/text_file.h"
 #include "common/env/clock.h"
+#include "common/types/cluster/class_map.h"
 #include "importer/apply/bucket_documents.h"
+#include "importer/apply/classes.h"
 
 namespace ballast::apply {
 namespace {
@@ -205,11 +207,11 @@ void AddFilter(const Fields& fields, pugi::xml_node rule) {
 }
 
 void AddLifecycleRule(const Node& node, Problems& problems, pugi::xml_node root) {
-  const Fields fields(
-      node, "a lifecycle rule",
-      {"id", "disabled", "prefix", "tags", "size_above", "size_below", "expire_days", "expire_date",
-       "expire_delete_markers", "noncurrent_days", "noncurrent_versions", "abort_uploads_days"},
-      problems);
+  const Fields fields(node, "a lifecycle rule",
+                      {"id", "disabled", "prefix", "tags", "size_above", "size_below",
+                       "expire_days", "expire_date", "expire_delete_markers", "noncurrent_days",
+                       "noncurrent_versions", "abort_uploads_days", "transitions"},
+                      problems);
   pugi::xml_node rule = root.append_child("Rule");
   if (const auto id = fields.Text("id")) AddText(rule, "ID", *id);
   AddText(rule, "Status", fields.Flag("disabled") == true ? "Disabled" : "Enabled");
@@ -228,6 +230,16 @@ void AddLifecycleRule(const Node& node, Problems& problems, pugi::xml_node root)
            "NewerNoncurrentVersions");
   AddCount(fields, "abort_uploads_days", rule, "AbortIncompleteMultipartUpload",
            "DaysAfterInitiation");
+  for (const Node* const entry : fields.List("transitions").value_or(std::vector<const Node*>())) {
+    const Fields one(*entry, "a transition", {"class", "days", "noncurrent_days"}, problems);
+    const absl::string_view days = one.OneOf({"days", "noncurrent_days"});
+    if (days.empty()) one.Refuse("days", "or 'noncurrent_days' is required");
+    const pugi::xml_node action =
+        rule.append_child(days == "days" ? "Transition" : "NoncurrentVersionTransition");
+    AddCount(one, "days", action, nullptr, "Days");
+    AddCount(one, "noncurrent_days", action, nullptr, "NoncurrentDays");
+    AddText(action, "StorageClass", absl::AsciiStrToUpper(one.RequiredText("class")));
+  }
 }
 
 void AddCorsRule(const Node& node, Problems& problems, pugi::xml_node root) {
@@ -454,6 +466,11 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
     if (*word != "default") *word = *word == "true" ? "on" : "off";
     bucket.compression = {*word, fields.LineOf("compression")};
   }
+  if (const auto text = fields.Text("storage_class")) {
+    const int line = fields.LineOf("storage_class");
+    bucket.storage_class = {absl::AsciiStrToUpper(*text), line};
+    fields.problems().Check(line, "storage_class", ValidateClassName(bucket.storage_class->value));
+  }
   if (const auto text = fields.Text("undo")) {
     const absl::StatusOr<s3::UndoWindow> window = s3::ParseUndoWindow(*text);
     fields.problems().Check(fields.LineOf("undo"), "undo", window.status());
@@ -513,7 +530,8 @@ class DocumentReader {
   void Read(const Node& root) {
     if (root.kind == Node::Kind::kNull) return Warn(1, "the file is empty");
     const Fields top(root, "the file",
-                     {"buckets", "policies", "groups", "users", "keys", "integrations", "ldap"},
+                     {"buckets", "policies", "groups", "users", "keys", "integrations", "ldap",
+                      "disks", "classes"},
                      problems_);
     ReadSection(top, "buckets", &DocumentReader::ReadBucket);
     ReadSection(top, "policies", &DocumentReader::ReadPolicy);
@@ -522,6 +540,8 @@ class DocumentReader {
     ReadSection(top, "keys", &DocumentReader::ReadKey);
     ReadSection(top, "integrations", &DocumentReader::ReadIntegration);
     ReadSection(top, "ldap", &DocumentReader::ReadLdapMapping);
+    ReadSection(top, "disks", &DocumentReader::ReadDisk);
+    ReadSection(top, "classes", &DocumentReader::ReadClass);
   }
 
  private:
@@ -538,6 +558,16 @@ class DocumentReader {
   void ReadIntegration(const Node& node) {
     document_.integrations.push_back({ReadIntegrationEntry(node, problems_), node.line});
     Register("integration", document_.integrations.back().value.entry(), node.line);
+  }
+
+  void ReadDisk(const Node& node) {
+    document_.disks.push_back({ReadDiskEntry(node, problems_), node.line});
+    Register("disk", document_.disks.back().value.servers(0), node.line);
+  }
+
+  void ReadClass(const Node& node) {
+    document_.classes.push_back({ReadClassEntry(node, problems_), node.line});
+    Register("class", document_.classes.back().value.name(), node.line);
   }
 
   void ReadLdapMapping(const Node& node) {

@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "importer/apply/fields.h"
+#include "protos/admin_classes.pb.h"
 #include "protos/admin_identities.pb.h"
 #include "protos/admin_integrations.pb.h"
 #include "protos/admin_ldap.pb.h"
@@ -48,7 +49,8 @@ struct WantedBucket {
   std::map<std::string, Setting> documents;  // of the settings without a member, by field
   std::optional<AtLine<v1::admin::RateLimits>> limits;
   Setting compression;  // "on", "off" or "default"
-  Setting events;       // never empty: a document without rules removes them
+  Setting storage_class;
+  Setting events;  // never empty: a document without rules removes them
 
   // The document of a setting that has one field, such as "cors".
   Setting& DocumentOf(absl::string_view field);
@@ -57,6 +59,8 @@ struct WantedBucket {
 struct Document {
   std::string path;
   std::vector<WantedBucket> buckets;
+  std::vector<AtLine<v1::admin::LabelServersRequest>> disks;
+  std::vector<AtLine<v1::admin::ClassDefinition>> classes;
   v1::admin::Identities identities;
   std::vector<AtLine<v1::admin::PutIntegrationRequest>> integrations;
   std::vector<AtLine<v1::admin::AttachLdapPoliciesRequest>> ldap_mappings;

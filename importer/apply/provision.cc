@@ -24,6 +24,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "importer/apply/bucket_plan.h"
+#include "importer/apply/classes.h"
 #include "importer/apply/store.h"
 #include "protos/admin_views.pb.h"
 #include "s3/api/parameters.h"
@@ -48,6 +49,7 @@ class IntegrationPlan {
 
   bool changes_access() const;
   const Report& report() const { return report_; }
+  Report& report() { return report_; }
 
  private:
   using Integration = AtLine<v1::admin::PutIntegrationRequest>;
@@ -205,6 +207,7 @@ class Applier {
     }
     ASSIGN_OR_RETURN(api::ImportIdentitiesResponse imported, Import(/*dry_run=*/true));
     RETURN_IF_ERROR(problems_.ToStatus());
+    RETURN_IF_ERROR(ApplyClasses(document_, admin_, mode_, integrations_.report()));
     if (mode_ == Mode::kDryRun) return MakeReport(imported);
     RETURN_IF_ERROR(integrations_.RunServices());
     // Buckets have their protections before a new key works, and owners must exist. A policy opens
@@ -294,7 +297,10 @@ class Applier {
     api::ImportIdentitiesResponse response;
     int first_line = 0;
     for (const auto& [entry, line] : document_.lines) {
-      if (entry.first == "bucket" || entry.first == "integration" || entry.first == "DN") continue;
+      if (entry.first == "bucket" || entry.first == "integration" || entry.first == "DN" ||
+          entry.first == "disk" || entry.first == "class") {
+        continue;
+      }
       if (first_line == 0 || line < first_line) first_line = line;
     }
     if (first_line == 0) return response;

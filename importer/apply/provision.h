@@ -16,8 +16,8 @@ namespace ballast::apply {
 
 struct Report {
   struct Change {
-    std::string
-        kind;  // "bucket", "policy", "group", "user", "key", "integration", "ldap_user" or "ldap_group"
+    // "bucket", "policy", "group", "user", "key", "integration", "ldap_user", "ldap_group", "disk" or "class"
+    std::string kind;
     std::string name;
     bool created = false;               // otherwise updated
     std::vector<std::string> settings;  // of a bucket or integration: those that are written

@@ -185,6 +185,7 @@ absl::Status NewStore::Fill(BucketPlan& bucket, Tally& tally) {
   fresh.name = wanted.name;
   fresh.created_unix_ms = wanted.created_unix_ms;
   fresh.compression = wanted.compression;
+  fresh.storage_class = wanted.storage_class;
   fresh.policy = s3::WithBarrier("", wanted.name, "BallastRestore", {s3::iam::kStoreAccount});
   if (!bucket.has_null_versions) RETURN_IF_ERROR(add_versioning(fresh));
   s3::Buckets buckets(job_.client);

@@ -67,6 +67,14 @@ groups:
           summary: "{{ $labels.disk }} has {{ $value | humanizePercentage }} of its space left"
           action: Add a disk or delete objects. If others have room, run 'ballast rebalance run'.
 
+      - alert: BallastClassFilling
+        expr: max by (job, class) (ballast_master_class_used_ratio) > 0.85
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disks of the class {{ $labels.class }} are {{ $value | humanizePercentage }} full"
+          action: Add disks with its label, which 'ballast class list' shows.
+
       - alert: BallastMetadataDiskNearlyFull
         expr: min by (job, instance) (ballast_raft_disk_available_bytes) < 2^30
         for: 10m

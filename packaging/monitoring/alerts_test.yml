@@ -476,6 +476,23 @@ tests:
               summary: A copy at offsite cannot be checked
               action: Run 'ballast replicate status', which names the error.
 
+  - name: a class that fills
+    interval: 1m
+    input_series:
+      - series: 'ballast_master_class_used_ratio{job="ballast", instance="a", group="1", class="STANDARD"}'
+        values: 0.8x4 0.9x14
+      - series: 'ballast_master_class_used_ratio{job="ballast", instance="a", group="1", class="GLACIER"}'
+        values: 0.5x19
+    alert_rule_test:
+      - {alertname: BallastClassFilling, eval_time: 12m, exp_alerts: []}
+      - alertname: BallastClassFilling
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast, class: STANDARD}
+            exp_annotations:
+              summary: The disks of the class STANDARD are 90% full
+              action: Add disks with its label, which 'ballast class list' shows.
+
   - name: a first copy that does not end
     interval: 4m
     input_series:

@@ -5,7 +5,7 @@ ballast_library(ballast_logic
   SOURCES
     cli_options.cc command.cc
     buckets/settings.cc
-    cluster/cluster_verbs.cc cluster/group_verbs.cc cluster/protection_verb.cc
+    cluster/class_verbs.cc cluster/cluster_verbs.cc cluster/group_verbs.cc cluster/protection_verb.cc
     cluster/server_arguments.cc cluster/server_verbs.cc
     objects/folder_transfer.cc objects/listing.cc objects/object_verbs.cc objects/s3_names.cc
     output/group_text.cc output/json_output.cc output/progress_bar.cc output/protection_text.cc

@@ -127,7 +127,7 @@ CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verb
   Verbs verbs(line, options);
   for (const auto add : {AddObjectVerbs, AddServerVerbs, AddHealthVerb, AddGroupVerbs,
                          AddRebalanceVerbs, AddCheckVerbs, AddSettingsVerb, AddProtectionVerb,
-                         AddSpaceVerb, AddPoolVerbs, AddKeyVerbs}) {
+                         AddClassVerbs, AddSpaceVerb, AddPoolVerbs, AddKeyVerbs}) {
     add(verbs);
   }
   add_verbs(verbs);

@@ -60,6 +60,8 @@ void AddRebalanceVerbs(Verbs& verbs);
 void AddCheckVerbs(Verbs& verbs);
 void AddSettingsVerb(Verbs& verbs);
 void AddProtectionVerb(Verbs& verbs);
+void AddClassVerbs(Verbs& verbs);
+void AddBucketClassVerb(Verbs& verbs);
 void AddSpaceVerb(Verbs& verbs);
 void AddPoolVerbs(Verbs& verbs);
 void AddKeyVerbs(Verbs& verbs);

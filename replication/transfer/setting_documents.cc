@@ -18,7 +18,10 @@ void TranslateLifecycle(pugi::xml_node root, std::vector<std::string>& dropped) 
     const auto drop = [&](pugi::xml_node parent, const char* name) {
       if (parent.child(name).empty()) return;
       if (TextOf(parent, name) != "false") {
-        dropped.push_back(absl::StrCat("rule '", TextOf(rule, "ID"), "': Ballast has no ", name));
+        dropped.push_back(absl::StrCat("rule '", TextOf(rule, "ID"), "': ",
+                                       absl::EndsWith(name, "Transition")
+                                           ? absl::StrCat(name, " names a class of the source")
+                                           : absl::StrCat("Ballast has no ", name)));
       }
       while (!parent.child(name).empty()) parent.remove_child(name);
     };

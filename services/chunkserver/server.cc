@@ -92,6 +92,7 @@ struct Server::State {
   void Relocate(const std::string& address, const std::string& zone);
   void Scan();
   void SaveIndex();
+  void ReportMedia();
   void CheckStallLater();
   void Drain();
   void Fail(const absl::Status& status);
@@ -133,6 +134,7 @@ struct Server::State {
   std::unique_ptr<GrpcMasterStreams> streams_;
   std::unique_ptr<ShardctlClient> shardctl_;
   v1::RegisterChunkServerRequest registration_;
+  std::string unreported_media_;  // on registrar_
   bool relocating_ =
       false;  // the heartbeats still have the previous address and zone; on registrar_
   std::unique_ptr<Heartbeater> heartbeater_;  // used on control_
@@ -251,6 +253,7 @@ void Server::State::StartControl(FileSystem& fs, const Options& options, FenceTa
   registration_.set_address(options.advertise.empty() ? port_->address() : options.advertise);
   registration_.set_zone(options.zone);
   registration_.set_name(options.name);
+  unreported_media_ = MediaOfDirectory(fs, options.folder);
   shardctl_ = std::make_unique<ShardctlClient>(ClientOptions(options, identity_->cluster_id()));
   streams_ = std::make_unique<GrpcMasterStreams>(identity_->cluster_id());
   HeartbeaterOptions heartbeat;
@@ -324,7 +327,7 @@ void Server::State::Register() {
       if (relocated) heartbeater_->OnRelocated(now.address(), now.zone());
       heartbeater_->OnRegistered();
     });
-    return;
+    return ReportMedia();
   }
   if (stopping_) {
     return;
@@ -338,6 +341,18 @@ void Server::State::Register() {
   }
   LogWarning("chunkserver.not_registered", {{"error", std::string(registered.status().message())}});
   registrar_->RunAfter(kRegisterPause, [this] { Register(); });
+}
+
+// Controllers refuse it until an upgrade has ended, so it is no part of the registration.
+void Server::State::ReportMedia() {
+  if (unreported_media_.empty() || stopping_) return;
+  v1::SetServerLabelRequest request;
+  request.set_server_id(identity_->server_id());
+  request.set_media(unreported_media_);
+  if (shardctl_->Call<v1::SetServerLabelResponse>(request, absl::Seconds(1)).ok()) {
+    return unreported_media_.clear();
+  }
+  if (!stopping_) registrar_->RunAfter(absl::Seconds(30), [this] { ReportMedia(); });
 }
 
 // One boot epoch has one address and zone, so the change takes a new one.

@@ -82,11 +82,39 @@ void CollectBacklog(Leader& leader, metrics::Samples& samples) {
   }
 }
 
+void CollectClasses(Leader& leader, const v1::ProtectionState& state, metrics::Samples& samples) {
+  if (leader.fleet.directory().settings().classes().empty()) return;
+  const ClusterView& view = leader.fleet.Servers();
+  for (const v1::ProtectionState::Class& one : state.classes()) {
+    const metrics::Labels labels = {{"class", one.name()}};
+    double used = 0;
+    double capacity = 0;
+    for (const ServerView& server : view.servers()) {
+      if (!TakesPart(server) || !view.classes().IsHome(StorageClassNamed(one.name()), server.tier))
+        continue;
+      used += static_cast<double>(server.used_bytes);
+      capacity += static_cast<double>(server.capacity_bytes);
+    }
+    samples.Gauge("ballast_master_class_used_ratio",
+                  "Part of a storage class's disks that is in use.", used / std::max(capacity, 1.0),
+                  labels);
+    samples.Gauge("ballast_master_class_stored_bytes", "Bytes of the objects in a storage class.",
+                  one.stored_bytes(), labels);
+    samples.Gauge("ballast_master_class_misplaced_bytes",
+                  "Bytes of a storage class on disks with another label.", one.misplaced_bytes(),
+                  labels);
+    samples.Counter("ballast_master_class_lost_objects_total",
+                    "Expendable objects that were deleted because their disk was lost.",
+                    one.lost_objects(), labels);
+  }
+}
+
 void CollectCopies(Leader& leader, metrics::Samples& samples) {
   for (const auto& [purpose, name] : {std::pair(CopyPurpose::kRepair, "repair"),
                                       {CopyPurpose::kDrain, "drain"},
                                       {CopyPurpose::kRebalance, "rebalance"},
                                       {CopyPurpose::kSpread, "spread"},
+                                      {CopyPurpose::kRelocate, "class"},
                                       {CopyPurpose::kRequested, "requested"}}) {
     const CopyHistory::Totals& totals = leader.copies.scheduler.history().totals(purpose);
     const metrics::Labels labels = {{"purpose", name}};
@@ -103,6 +131,7 @@ void CollectCopies(Leader& leader, metrics::Samples& samples) {
                 conversions.shards_left());
   samples.Counter("ballast_master_converted_bytes_total",
                   "Bytes converted to another erasure profile.", conversions.bytes_converted());
+  CollectClasses(leader, conversions, samples);
 }
 
 void CollectMigrations(Leader& leader, metrics::Samples& samples) {

@@ -87,6 +87,15 @@ grpc::ServerUnaryReactor* ShardctlService::SetServerState(grpc::CallbackServerCo
                        });
 }
 
+grpc::ServerUnaryReactor* ShardctlService::SetServerLabel(grpc::CallbackServerContext* context,
+                                                          const v1::SetServerLabelRequest* request,
+                                                          v1::SetServerLabelResponse* response) {
+  return calls_.Mutate(context, *request,
+                       [this, response, server_id = request->server_id()](const log::Result&) {
+                         *response->mutable_server() = ToWire(*machine_.FindServer(server_id));
+                       });
+}
+
 grpc::ServerUnaryReactor* ShardctlService::UpdateSettings(grpc::CallbackServerContext* context,
                                                           const v1::UpdateSettingsRequest* request,
                                                           v1::UpdateSettingsResponse* response) {

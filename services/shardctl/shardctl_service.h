@@ -55,6 +55,9 @@ class ShardctlService final : public v1::ShardControl::CallbackService {
   grpc::ServerUnaryReactor* SetServerState(grpc::CallbackServerContext* context,
                                            const v1::SetServerStateRequest* request,
                                            v1::SetServerStateResponse* response) override;
+  grpc::ServerUnaryReactor* SetServerLabel(grpc::CallbackServerContext* context,
+                                           const v1::SetServerLabelRequest* request,
+                                           v1::SetServerLabelResponse* response) override;
   grpc::ServerUnaryReactor* UpdateSettings(grpc::CallbackServerContext* context,
                                            const v1::UpdateSettingsRequest* request,
                                            v1::UpdateSettingsResponse* response) override;

@@ -16,6 +16,7 @@ from s3_load import ACCESS_KEY, BUCKET, PART_BYTES, SECRET_KEY
 
 REQUEST_SECONDS = 45  # longer than an endpoint retries, so that its error arrives
 VERSIONED = "versions"
+COLD = "STANDARD_IA"
 UNDONE = "undone"  # has an undo window of its own, which no full disk ends
 # Each is changed at most once, to a value that does not affect the round.
 SETTINGS = {"scrub_days": 9, "repair_total_mbps": 90_000, "rebalance_total_mbps": 80_000, "draft_expiry_ms": 7_000_000}
@@ -181,6 +182,9 @@ class Ledger:
 
     def _write_large(self, machine, name, rng):
         self._put(machine, name, rng.randbytes(rng.randrange(1_100_000, 1_500_000)))
+
+    def _write_cold(self, machine, name, rng):
+        self._put(machine, name, rng.randbytes(rng.choice((70_000, 1_200_000))), headers={"x-amz-storage-class": COLD})
 
     def _write_copied(self, machine, name, rng):
         """Its fragments are long enough to be linked. The source is deleted in half of the cases."""

@@ -8,7 +8,7 @@ from claims_store import LAYOUTS
 
 FAULTS = ("pause", "cut", "restart", "kill", "stall", "unmount", "full")
 OPERATIONS = ("none", "rotate", "rotate-again", "protection", "drain", "disk-add", "rebalance", "free", "backup",
-              "upload")
+              "upload", "classes")
 # Each fixes the choices that lose data in version 1.0.
 SCENARIOS = {
     "paused-in-turn": dict(layout="three-machines-two-disks", faults=("pause",), targets=2, fault_seconds=1.5,

@@ -11,7 +11,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from content_samples import bundle_samples, is_compressed_member
-from claims_ledger import BUCKET, KINDS, UNDO_KINDS, Ledger, RequestError, admin
+from claims_ledger import BUCKET, COLD, KINDS, UNDO_KINDS, Ledger, RequestError, admin
 from claims_plan import claimed_loss
 from claims_store import BROKEN, LOST, SLOW, UNAVAILABLE, WAIT_SECONDS, Failure, describe_exit, exit_status, wait
 from loop_disk import OpenGate
@@ -142,6 +142,15 @@ class Round:
 
     def prepare_backup(self):
         return ["backup", self.spared.home / "metadata.backup"]
+
+    def prepare_classes(self):
+        """The objects of a class move to half of the disks, or to another profile. No class has less protection than
+        the store, and two disks cannot be divided."""
+        disks = [disk.path for disk in self.store.disks]
+        self.ballast("disk", "label", "cold", *(disks[::2] if len(disks) == 6 else disks))
+        self.ballast("class", "set", COLD, "--erasure", "off")
+        self.kinds += ["cold"] * 4
+        return ["class", "set", COLD, *self.rng.choice((("--label", "cold"), ("--label", "cold"), ("--inherit",)))]
 
     def prepare_upload(self):
         self.kinds += ["upload"] * 2

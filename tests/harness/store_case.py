@@ -60,6 +60,17 @@ class StoreCase(unittest.TestCase):
     def query(self, *arguments):
         return json.loads(self.ballast(*arguments, "--json"))
 
+    def mount(self, name, mib=128):
+        """A directory on a device of its own."""
+        path = self.scratch / name
+        path.mkdir()
+        done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mib}m", "ballast", path],
+                              capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            self.skipTest(f"cannot mount a tmpfs: {done.stderr.strip()}")
+        self.addCleanup(subprocess.run, ["umount", "-l", path], check=True)
+        return path
+
     def refusal(self, *arguments, **environment):
         return self.call(BALLASTD, *arguments, status=1, **environment)
 

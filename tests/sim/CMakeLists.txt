@@ -11,7 +11,7 @@ ballast_test(chunk_sim_test LABEL sim
     chunks/chunk_sim_test.cc chunks/chunk_workload.cc chunks/chunk_world.cc chunks/chunk_zone_checker.cc chunks/order_checker.cc raft_group.cc
     chunks/chunk_container_checker.cc chunks/container_view.cc chunks/sim_chunk_server.cc chunks/sim_chunk_sources.cc sim_process.cc
     chunks/chunk_liveness_checker.cc chunks/chunk_stripe_checker.cc chunks/chunk_stripe_faults.cc chunks/chunk_stripe_workload.cc
-    chunks/chunk_bundle_checker.cc chunks/reference_code.cc chunks/stripe_sim_test.cc
+    chunks/chunk_bundle_checker.cc chunks/chunk_class_faults.cc chunks/reference_code.cc chunks/stripe_sim_test.cc
   ALONE chunks/claim_sim_test.cc chunks/sim_master.cc
   DEPS client_logic sim_groups chunkserver_control common_raft_driver raft_shim_for_tests common_retry
        test_support)

@@ -24,10 +24,13 @@
 #include "catalog/documents/setting_table.h"
 #include "catalog/policy/clients.h"
 #include "catalog/protocol/errors.h"
+#include "catalog/records/storage.h"
 #include "client/object/versions.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/types/cluster/class_map.h"
+#include "common/types/feature_level.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/versions.pb.h"
 #include "s3/local_operations.h"
@@ -48,6 +51,9 @@ api::Bucket BucketMessage(const s3::Bucket& bucket, const v1::BucketUsage& usage
   if (bucket.limits().any()) *message.mutable_limits() = LimitsMessage(bucket.limits());
   if (!bucket.compression.empty() && bucket.compression != s3::kDefaultCompression) {
     message.set_compression(bucket.compression);
+  }
+  if (StorageClassNamed(bucket.storage_class) != StorageClass::kStandard) {
+    message.set_storage_class(bucket.storage_class);
   }
   DescribeForks(bucket, message);
   message.set_used_bytes(s3::UsedBytes(usage));
@@ -165,6 +171,19 @@ absl::StatusOr<api::Bucket> SetBucketCompression(Call& call,
   return ReadBucket(call, request.bucket());
 }
 
+absl::StatusOr<api::Bucket> SetBucketClass(Call& call, const api::SetBucketClassRequest& request) {
+  RETURN_IF_ERROR(ValidateClassName(request.storage_class()));
+  RETURN_IF_ERROR(ReadBucket(call, request.bucket()).status());
+  RETURN_IF_ERROR(client::CheckRecordLevel(call.client, kClassesLevel, &call.cancel));
+  RETURN_IF_ERROR(s3::Buckets(call.client).ChangeRules(request.bucket(), [&](s3::Bucket& record) {
+    RETURN_IF_ERROR(CheckEdited(request, BucketMessage(record, {}),
+                                {"created_unix_ms", "storage_class"}, "the storage class"));
+    record.storage_class = request.storage_class();
+    return absl::OkStatus();
+  }));
+  return ReadBucket(call, request.bucket());
+}
+
 }  // namespace
 
 void AddBucketMethods(Handlers& handlers) {
@@ -173,6 +192,7 @@ void AddBucketMethods(Handlers& handlers) {
   handlers.Add(SetQuota);
   handlers.Add(SetBucketLimits);
   handlers.Add(SetBucketCompression);
+  handlers.Add(SetBucketClass);
 }
 
 // The methods that run an operation of S3 on a bucket.

@@ -11,6 +11,7 @@
 #include "admin/request_checks.h"
 #include "admin/views.h"
 #include "catalog/buckets/buckets.h"
+#include "client/health/classes.h"
 #include "client/health/protection.h"
 #include "client/object/replica_counts.h"
 #include "common/base/printable.h"
@@ -97,6 +98,11 @@ absl::StatusOr<api::ProtectionReport> SetProtection(Call& call,
                                                  request.has_erasure(),
                                                  *update.mutable_set_protection())
                         : CheckFit(update.set_protection(), known.registry()));
+  }
+  if (update.has_default_replicas()) {
+    v1::Registry after = known.registry();
+    after.mutable_settings()->set_default_replicas(update.default_replicas());
+    RETURN_IF_ERROR(client::CheckClassesKeepDisks(known.registry(), after));
   }
   RETURN_IF_ERROR(call.client.controller().UpdateSettings(update).status());
   ASSIGN_OR_RETURN(api::ProtectionReport report, ReadProtection(call));

@@ -22,6 +22,7 @@
 #include "client/admin/disk_states.h"
 #include "client/admin/local_channel.h"
 #include "client/admin/server_names.h"
+#include "client/health/classes.h"
 #include "client/health/findings.h"
 #include "client/health/new_objects.h"
 #include "client/public/cluster_status.h"
@@ -283,8 +284,13 @@ absl::StatusOr<api::ChangedServers> DrainServers(Call& call,
                                                  const api::DrainServersRequest& request) {
   ASSIGN_OR_RETURN(api::ChangedServers changed,
                    SetStates(call, request.servers(), v1::SERVER_STATE_DRAINING));
-  const std::string warning = DrainWarning(call.client.Status(&call.cancel));
-  if (!warning.empty()) changed.add_warnings(warning);
+  const absl::StatusOr<client::ClusterStatus> status = call.client.Status(&call.cancel);
+  if (const std::string warning = DrainWarning(status); !warning.empty())
+    changed.add_warnings(warning);
+  if (!status.ok()) return changed;
+  for (const v1::Finding& finding : client::AssessClasses(*status, {})) {
+    changed.add_warnings(client::FindingLine(finding));
+  }
   return changed;
 }
 

@@ -36,6 +36,12 @@ export interface AdminMethods {
   SetProtection: { request: SetProtectionRequest; response: ProtectionReport; streams: false };
   /** Reports the conversion of stored data until it is complete. */
   WatchProtection: { request: WatchProtectionRequest; response: ProtectionReport; streams: true };
+  /** The storage classes with their space, and the labels of the disks. */
+  ListClasses: { request: ListClassesRequest; response: ClassReport; streams: false };
+  /** Defines a storage class. Its objects move in the background. FAILED_PRECONDITION: its disks cannot protect it. */
+  SetClass: { request: SetClassRequest; response: ClassReport; streams: false };
+  /** Ends the definition of a storage class. Its objects keep its name, and are stored as STANDARD. */
+  RemoveClass: { request: RemoveClassRequest; response: ClassReport; streams: false };
   /** Sets the number of copies of existing objects. Copies change in the background. */
   SetReplicas: { request: SetReplicasRequest; response: SetReplicasResponse; streams: false };
   /** A backup of the metadata, with everything acknowledged before the call. Waits for migrations. */
@@ -69,6 +75,8 @@ export interface AdminMethods {
   DrainServers: { request: DrainServersRequest; response: ChangedServers; streams: false };
   /** Returns drained or removed disks to service. NOT_FOUND changes none. */
   UndrainServers: { request: UndrainServersRequest; response: ChangedServers; streams: false };
+  /** Sets the label by which storage classes select disks. FAILED_PRECONDITION: a class would lack disks. */
+  LabelServers: { request: LabelServersRequest; response: ChangedServers; streams: false };
   /** Removes disks one by one. FAILED_PRECONDITION stops at one whose removal would lose redundancy. */
   RemoveServers: { request: RemoveServersRequest; response: RemoveServersResponse; streams: true };
   /** Ends the grace period of all deleted and replaced objects. */
@@ -307,6 +315,8 @@ export interface AdminMethods {
   SetBucketLimits: { request: SetBucketLimitsRequest; response: Bucket; streams: false };
   /** Sets whether a bucket's new objects are compressed. Requires feature level 13. NOT_FOUND. */
   SetBucketCompression: { request: SetBucketCompressionRequest; response: Bucket; streams: false };
+  /** Sets the storage class of a bucket's new objects that name none. NOT_FOUND. */
+  SetBucketClass: { request: SetBucketClassRequest; response: Bucket; streams: false };
   /** Sets how long a bucket's deleted and replaced objects can be restored. It also applies to those that are kept. */
   SetUndoWindow: { request: SetUndoWindowRequest; response: UndoState; streams: false };
   /** One page of the deleted and replaced objects that can be restored. NOT_FOUND. */
@@ -670,6 +680,8 @@ export interface Bucket {
   fork?: Fork;
   /** the buckets that inherit from it */
   forks: string[];
+  /** of new objects that name none; absent: STANDARD */
+  storage_class?: string;
 }
 
 /** Sizes are those of one copy. */
@@ -703,6 +715,8 @@ export interface BucketInput {
   fork?: ForkInput;
   /** the buckets that inherit from it */
   forks?: string[];
+  /** of new objects that name none; absent: STANDARD */
+  storage_class?: string;
 }
 
 /** What a key or user may do in one bucket: any of "list", "read", "write" and "delete". */
@@ -895,6 +909,85 @@ export interface ChunkExplanationReplica {
   standing: string;
 }
 
+/** Where the objects of one of S3's storage classes are stored, and how. */
+export interface ClassDefinition {
+  /** such as "STANDARD_IA" */
+  name: string;
+  /** of its disks; empty: all disks */
+  label: string;
+  /** As in SetProtectionRequest. Without both, the class follows the store. Those of STANDARD are the store's. */
+  survive?: number;
+  erasure?: string;
+  /** instead of these two: one copy, whose loss deletes the object */
+  expendable: boolean;
+}
+
+/** Where the objects of one of S3's storage classes are stored, and how. */
+export interface ClassDefinitionInput {
+  /** such as "STANDARD_IA" */
+  name?: string;
+  /** of its disks; empty: all disks */
+  label?: string;
+  /** As in SetProtectionRequest. Without both, the class follows the store. Those of STANDARD are the store's. */
+  survive?: number;
+  erasure?: string;
+  /** instead of these two: one copy, whose loss deletes the object */
+  expendable?: boolean;
+}
+
+export interface ClassReport {
+  /** STANDARD, and the others that are defined */
+  classes: ClassReportClass[];
+  labels: ClassReportLabel[];
+  warnings: string[];
+}
+
+export interface ClassReportClass {
+  definition?: ClassDefinition;
+  /** lost disks, also if the class follows the store */
+  survive: number;
+  /** of large objects with the present disks: "K+M" or "replicas" */
+  layout: string;
+  /** of its objects and versions: one copy, before compression */
+  stored_bytes: number;
+  /** of its replicas and fragments that are on disks with another label */
+  misplaced_bytes: number;
+  /** expendable ones, since the masters' leaders were elected */
+  lost_objects: number;
+  /** of its disks, which it may share with other classes */
+  capacity?: Capacity;
+}
+
+export interface ClassReportLabel {
+  /** empty: the disks without one */
+  label: string;
+  disks: number;
+}
+
+/** Where the objects of one of S3's storage classes are stored, and how. Requires feature level 14. */
+export interface ClassRule {
+  /** such as "STANDARD_IA" */
+  name: string;
+  /** of its disks; empty: all disks */
+  label: string;
+  /** as of a bucket, without the name; absent: the store's, as always for STANDARD */
+  protection?: Protection;
+  /** requires a protection of 0 failures */
+  expendable: boolean;
+}
+
+/** Where the objects of one of S3's storage classes are stored, and how. Requires feature level 14. */
+export interface ClassRuleInput {
+  /** such as "STANDARD_IA" */
+  name?: string;
+  /** of its disks; empty: all disks */
+  label?: string;
+  /** as of a bucket, without the name; absent: the store's, as always for STANDARD */
+  protection?: ProtectionInput;
+  /** requires a protection of 0 failures */
+  expendable?: boolean;
+}
+
 /** The store's wall clock, and the expiry that waits for it (docs/operations/README.md#clock). */
 export interface ClockState {
   /** of the masters' leader whose clock is furthest ahead */
@@ -989,7 +1082,7 @@ export interface CopyInfo {
   /** 16 hexadecimal digits. */
   handle: string;
   state: CopyInfoState;
-  /** "repair", "rebalance", "drain", "spread over zones" or "requested" */
+  /** "repair", "rebalance", "drain", "spread over zones", "storage class" or "requested" */
   purpose: string;
   /** sends the bytes; absent if not chosen yet, and of copies that ended */
   source?: CopyInfoServer;
@@ -1532,6 +1625,9 @@ export type FindingCode =
   | "CODE_DIRECTORY_UNAVAILABLE"
   | "CODE_SEALING_KEY_UNWRAPPED"
   | "CODE_EXPIRY_DELAYED"
+  | "CODE_CLASS_LACKS_DISKS"
+  | "CODE_CLASS_FILLING"
+  | "CODE_CLASS_MISPLACED"
   | "CODE_MASTER_KEY_ON_DISKS"
   | "CODE_MASTER_KEY_MISSING";
 
@@ -2404,6 +2500,13 @@ export interface KeyRotationWaiting {
   remedy: string;
 }
 
+export interface LabelServersRequest {
+  /** at least one */
+  servers?: string[];
+  /** up to 32 lower-case letters, digits and ._-; empty: as the kernel reports the disk */
+  label?: string;
+}
+
 /** The chunks of at least 1 MiB, and those in bundles, that are stored in one way. 1+0 stands for replicas. */
 export interface LayoutUsage {
   data_fragments: number;
@@ -2435,6 +2538,8 @@ export interface ListBucketsRequest {
 export interface ListBucketsResponse {
   buckets: Bucket[];
 }
+
+export type ListClassesRequest = Record<string, never>;
 
 export interface ListCopiesRequest {
   /** finished copies to list for each group, 0 to 1000 */
@@ -3135,6 +3240,21 @@ export interface ProtectionState {
   registry_version: number;
   /** chunks under 1 MiB are erasure-coded too, after they were written */
   bundles: boolean;
+  /** STANDARD, and the others that are defined */
+  classes: ProtectionStateClass[];
+}
+
+export interface ProtectionStateClass {
+  name: string;
+  /** as in Profile */
+  data_fragments: number;
+  parity_fragments: number;
+  /** of its objects and versions: one copy, before compression */
+  stored_bytes: number;
+  /** of its replicas and fragments that are on disks with another label */
+  misplaced_bytes: number;
+  /** expendable ones, in this leader's term */
+  lost_objects: number;
 }
 
 export interface ProtectionStateProfile {
@@ -3499,6 +3619,13 @@ export interface RegisteredServer {
    * speaks for, whose bytes this cluster cannot reach.
    */
   no_placement: boolean;
+  /**
+   * Storage classes select a disk by its label, or without one by its media. an operator's; a disk that replaces
+   * another inherits it
+   */
+  label: string;
+  /** "ssd" or "hdd", as the kernel reports it; empty: unknown */
+  media: string;
 }
 
 export interface RemoveBucketRequest {
@@ -3509,6 +3636,10 @@ export interface RemoveBucketRequest {
 
 export interface RemoveBucketResponse {
   bucket: string;
+}
+
+export interface RemoveClassRequest {
+  name?: string;
 }
 
 export interface RemoveDestinationRequest {
@@ -4110,6 +4241,14 @@ export interface ServerUtilization {
   utilization_pct: number;
 }
 
+export interface SetBucketClassRequest {
+  bucket?: string;
+  /** such as "STANDARD_IA" */
+  storage_class?: string;
+  /** As it was read. If its class has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: BucketInput;
+}
+
 export interface SetBucketCompressionRequest {
   bucket?: string;
   /** "on", "off", or "default" to follow the store */
@@ -4134,6 +4273,11 @@ export interface SetBucketSettingRequest {
   document?: string;
   /** One is required. Excludes `document`. */
   remove?: boolean;
+}
+
+export interface SetClassRequest {
+  /** replaces the class's present one */
+  definition?: ClassDefinitionInput;
 }
 
 export interface SetDestinationRequest {
@@ -4251,6 +4395,8 @@ export interface Settings {
   master_groups: number;
   /** Of new objects, unless their bucket has its own setting. Unspecified, as in an upgraded store: off. */
   compression: Compression;
+  /** those that are defined, by name */
+  classes: ClassRule[];
 }
 
 /** At the source: the state of the identities and bucket settings at one destination. */
@@ -4742,6 +4888,10 @@ export interface UpdateSettingsRequest {
   master_groups?: number;
   /** requires feature level 13; unspecified: unchanged */
   compression?: Compression;
+  /** These two require feature level 14. */
+  set_class?: ClassRuleInput;
+  /** its objects are then stored as STANDARD */
+  remove_class?: string;
 }
 
 /** An absent field stays as it is. */

@@ -88,6 +88,21 @@ uint64_t DeviceIdOfDirectory(FileSystem& fs, const std::string& directory) {
   return space.ok() ? DeviceId(space->device, std::filesystem::canonical(directory, error)) : 0;
 }
 
+std::string MediaOfDisk(const std::string& disk, const std::string& sysfs) {
+  bool rotational = false;
+  if (!(std::ifstream(absl::StrCat(sysfs, "/block/", disk, "/queue/rotational")) >> rotational)) {
+    return "";
+  }
+  return rotational ? "hdd" : "ssd";
+}
+
+std::string MediaOfDirectory(FileSystem& fs, const std::string& directory) {
+  const absl::StatusOr<SpaceInfo> space = fs.Space(directory);
+  if (!space.ok() || space->device == 0) return "";
+  std::error_code error;
+  return MediaOfDisk(DiskOfDirectory(space->device, std::filesystem::canonical(directory, error)));
+}
+
 uint64_t ProcessId() {
   static const uint64_t id = ToJsonSafeId(MakeSeed());
   return id;

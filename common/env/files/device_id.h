@@ -26,6 +26,11 @@ uint64_t DeviceId(uint64_t device, const std::string& path);
 // The same for any directory; may wait for its disk.
 uint64_t DeviceIdOfDirectory(FileSystem& fs, const std::string& directory);
 
+// "ssd" or "hdd", as the kernel reports the disk of that name; empty if it does not.
+std::string MediaOfDisk(const std::string& disk, const std::string& sysfs = "/sys");
+// The same for any directory; may wait for its disk.
+std::string MediaOfDirectory(FileSystem& fs, const std::string& directory);
+
 // Random, not 0, and constant within this process.
 uint64_t ProcessId();
 

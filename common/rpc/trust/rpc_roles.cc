@@ -148,6 +148,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.ShardControl/FinishMigrations", kNodes},
     {"/ballast.v1.ShardControl/Join", kOperations},
     {"/ballast.v1.ShardControl/SetServerState", kOperations},
+    {"/ballast.v1.ShardControl/SetServerLabel", kOperations},
     {"/ballast.v1.ShardControl/UpdateSettings", kOperations},
     {"/ballast.v1.ShardControl/Leave", kOperations},
     {"/ballast.v1.ShardControl/Move", kAdministrators},

@@ -479,6 +479,7 @@ class Overview {
     Add("limit", admin::LimitsText(usage->limits()));
     Add("undo", s3::UndoText(*usage));
     Add("compression", usage->has_compression() ? usage->compression() : "follows the store");
+    if (usage->has_storage_class()) Add("storage class", usage->storage_class());
     return absl::OkStatus();
   }
 

@@ -101,7 +101,18 @@ std::string SummarizeRule(pugi::xml_node rule) {
   if (!limits.empty()) actions.push_back("old versions " + absl::StrJoin(limits, " "));
   AddPhrase(actions, rule, "AbortIncompleteMultipartUpload/DaysAfterInitiation",
             "open uploads after ", "d");
-  return absl::StrCat("deletes ", JoinOrNone(actions),
+  Phrases moves;
+  for (const pugi::xml_node move : rule) {
+    const std::string to = absl::StrCat(" to ", move.child_value("StorageClass"));
+    if (!absl::EndsWith(move.name(), "Transition")) continue;
+    AddPhrase(moves, move, "Days", "objects" + to + " after ", "d");
+    AddPhrase(moves, move, "Date", "objects" + to + " from ");
+    AddPhrase(moves, move, "NoncurrentDays", "old versions" + to + " after ", "d");
+  }
+  Phrases verbs;
+  if (!moves.empty()) verbs.push_back("moves " + JoinOrNone(moves));
+  if (moves.empty() || !actions.empty()) verbs.push_back("deletes " + JoinOrNone(actions));
+  return absl::StrCat(JoinOrNone(verbs, " and "),
                       scope.empty() ? "" : absl::StrCat(" (", JoinOrNone(scope), ")"));
 }
 

@@ -30,6 +30,7 @@
 #include "programs/ballast/output/status_summary.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/verbs.h"
+#include "protos/admin_classes.pb.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/findings.pb.h"
 #include "protos/maintenance.pb.h"
@@ -136,10 +137,10 @@ absl::Status AwaitDrains(Command& command) {
 }
 
 template <typename Request>
-absl::Status SetState(Command& command, const char* outcome) {
+absl::Status SetState(Command& command, absl::string_view outcome, const Request& request = {}) {
   ASSIGN_OR_RETURN(const v1::Registry registry, FetchRegistry(command));
   ASSIGN_OR_RETURN(const auto changed,
-                   command.Call<api::ChangedServers>(WithServers(command, registry, Request())));
+                   command.Call<api::ChangedServers>(WithServers(command, registry, request)));
   std::string text;
   for (const v1::RegisteredServer& server : changed.servers())
     absl::StrAppend(&text, QualifiedName(registry, server), ": ", outcome, "\n");
@@ -204,6 +205,17 @@ void AddDiskStateVerbs(Verbs& verbs) {
       .Positionals("DISK", &verbs.options.servers,
                    "Ids, names or addresses, as shown by 'disk list'")
       .Footer("Example: ballast disk undrain 10.0.0.5:7600");
+  const auto label = std::make_shared<std::string>();
+  const auto set_label = [label](Command& command) {
+    api::LabelServersRequest request;
+    request.set_label(*label == "auto" ? "" : *label);
+    return SetState(command, "label " + *label, request);
+  };
+  verbs.Add("disk label", "Set the label by which storage classes select disks", set_label)
+      .Positional("LABEL", label.get(), "Such as ssd or nvme; auto: as the kernel reports the disk")
+      .Positionals("DISK", &verbs.options.servers,
+                   "Ids, names or addresses, as shown by 'disk list'")
+      .Footer("Example: ballast disk label ssd /srv/disk1 /srv/disk2");
   verbs.Add("disk remove", "Remove drained or failed disks permanently", RunServersRemove)
       .Positionals("DISK", &verbs.options.servers,
                    "Ids, names or addresses, as shown by 'disk list'")

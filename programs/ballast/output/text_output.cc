@@ -18,6 +18,7 @@
 #include "client/master/retry_loop.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
+#include "common/types/cluster/class_map.h"
 #include "common/types/error.h"
 #include "common/types/error_texts.h"
 #include "common/types/objects/buckets.h"
@@ -295,10 +296,10 @@ std::string StatusText(const ClusterStatus& status) {
 }
 
 std::string ServersText(const ClusterStatus& status, bool with_removed) {
-  Table table(
-      {kRight, kLeft, kLeft, kLeft, kLeft, kLeft, kRight, kRight, kRight, kRight, kRight, kLeft});
+  Table table({kRight, kLeft, kLeft, kLeft, kLeft, kLeft, kRight, kRight, kRight, kRight, kRight,
+               kLeft, kLeft});
   table.Row({"NO", "DISK", "ADDRESS", "ZONE", "STATE", "LIVENESS", "USED", "CAPACITY", "%",
-             "CHUNKS", "HEARD", "HEALTH"});
+             "CHUNKS", "HEARD", "LABEL", "HEALTH"});
   const std::vector<ServerView> views = JoinServers(status, with_removed);
   std::map<std::string, int> name_uses;
   for (const ServerView& view : views)
@@ -329,6 +330,7 @@ std::string ServersText(const ClusterStatus& status, bool with_removed) {
                   heard < 0 ? "never" : absl::StrFormat("%.1fs", static_cast<double>(heard) / 1000),
                   stale ? std::string("-") : health});
     }
+    row.insert(row.end() - 1, DiskLabel(r).empty() ? "-" : DiskLabel(r));
     table.Row(std::move(row));
   }
   return table.ToString();

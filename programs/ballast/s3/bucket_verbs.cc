@@ -205,6 +205,7 @@ void AddBucketVerbs(client::Verbs& verbs) {
       .Positional("MODE", &flags->compression,
                   "on, off, or default to follow 'ballast settings --compression'", false)
       .Footer("Stored objects do not change. Example: ballast bucket compression logs on");
+  client::AddBucketClassVerb(verbs);
 }
 
 // `bucket limit` and `user limit`.

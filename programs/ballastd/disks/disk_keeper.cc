@@ -329,6 +329,9 @@ mirror::Goal DiskKeeper::MirrorGoal() const {
   for (const v1::Protection& rule : survey_.registry.settings().protections()) {
     goal.replicas = std::max(goal.replicas, rule.failures() + 1);
   }
+  for (const v1::ClassRule& rule : survey_.registry.settings().classes()) {
+    goal.replicas = std::max(goal.replicas, rule.protection().failures() + 1);
+  }
   for (const SurveyedDisk& disk : survey_.disks) {
     const v1::ServerState state = StateOf(survey_.registry, disk);
     if (state == v1::SERVER_STATE_REMOVED) {

@@ -41,7 +41,6 @@ absl::StatusOr<std::string> ReadBucketConfiguration(Call& call) {
   return tags.empty() ? "" : TaggingDocument(tags);
 }
 
-// It affects only transitions, which never happen, but OpenTofu waits until it reads the value back.
 void AddTransitionMinimum(Call& call, absl::string_view given) {
   call.response.AddHeader(param::kTransitionMinimum.name,
                           given.empty() ? "all_storage_classes_128K" : given);

@@ -175,8 +175,11 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
   Request request;
   request.headers = headers;
   ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOf(request));
-  if (const absl::string_view name = call.arguments.Text(param::kStorageClass); name != "STANDARD")
-    SetEntry(metadata, kStorageClassName, name);
+  // Also STANDARD: without the entry, the masters would give it the class of its bucket.
+  const absl::string_view named = call.arguments.Text(param::kStorageClass);
+  const bool has_default = StorageClassNamed(call.bucket.storage_class) != StorageClass::kStandard;
+  SetEntry(metadata, kStorageClassEntry,
+           named.empty() && has_default ? call.bucket.storage_class : named);
   RETURN_IF_ERROR(AddObjectAccess(call, metadata));
   RETURN_IF_ERROR(AddReplicaOrigin(call, metadata));
   ASSIGN_OR_RETURN(const std::string kept_id, RequestedKeptId(call));

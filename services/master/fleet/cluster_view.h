@@ -12,6 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
+#include "common/types/cluster/class_map.h"
 #include "common/types/cluster/server_place.h"
 #include "common/types/ids.h"
 #include "common/types/limits.h"
@@ -38,6 +39,7 @@ struct ServerView {
   bool overfull = false;       // it reports more used bytes than its capacity, which was lowered
   std::string domain = {};     // what fails together, for fragments: the zone, or else the host
   uint64_t available_bytes = UINT64_MAX;  // the longest chunk that it would accept
+  Tier tier = 0;
 
   // Of what planners count as used; a server without capacity is full.
   double fill_pct() const {
@@ -49,6 +51,10 @@ struct ServerView {
     return capacity_bytes > used_bytes ? capacity_bytes - used_bytes : 0;
   }
   uint64_t writable_bytes() const { return std::min(free_bytes(), available_bytes); }
+  // Whether data of its class that is elsewhere may move here. A tenth stays free for new objects.
+  bool TakesBack(uint64_t bytes) const {
+    return accepts && !draining && writable_bytes() >= bytes + capacity_bytes / 10;
+  }
   friend bool operator==(const ServerView&, const ServerView&) = default;
 };
 
@@ -56,8 +62,19 @@ struct ServerView {
 class ClusterView {
  public:
   explicit ClusterView(std::vector<ServerView> servers,
-                       std::shared_ptr<const Copysets> copysets = nullptr)
-      : all_(std::make_shared<const All>(std::move(servers))), copysets_(std::move(copysets)) {}
+                       std::shared_ptr<const Copysets> copysets = nullptr, ClassMap classes = {})
+      : all_(std::make_shared<const All>(std::move(servers), std::move(classes))),
+        copysets_(std::move(copysets)) {}
+
+  const ClassMap& classes() const { return all_->classes; }
+  // Whether the class keeps its data on the server at this position. These servers are its *home*.
+  bool IsHome(StorageClass of, size_t position) const {
+    return classes().IsHome(of, at(position).tier);
+  }
+  // The zones of the servers in its home that are to stay, dead ones included.
+  size_t HomeZones(StorageClass of) const { return HomeOf(of).zones; }
+  // Whether ServerView::TakesBack can be true in its home.
+  bool HomeTakesBack(StorageClass of) const { return HomeOf(of).takes_back; }
 
   // Null in a small cluster.
   const Copysets* copysets() const { return copysets_.get(); }
@@ -78,8 +95,11 @@ class ClusterView {
   uint32_t ZoneAt(size_t position) const { return all_->zone[position]; }
   // Likewise for its domain.
   uint32_t DomainAt(size_t position) const { return all_->domain[position]; }
-  // SpreadLimit over the servers that are to stay, dead ones included. Requires: at most kFragmentsMax.
-  uint32_t FragmentsPerDomain(uint32_t fragments) const { return all_->per_domain[fragments]; }
+  // SpreadLimit over the servers in the class's home that are to stay, dead ones included, or over all servers if
+  // those are too few. Requires: at most kFragmentsMax.
+  uint32_t FragmentsPerDomain(uint32_t fragments, StorageClass of = {}) const {
+    return (HomeOf(of).disks >= fragments ? HomeOf(of) : all_->homes[0]).per_domain[fragments];
+  }
   // Of the servers that take replicas, 0..1.
   double free_share() const { return all_->free_bytes / std::max(all_->capacity_bytes, 1.0); }
   // True if a server in a zone that is not among `zones` takes replicas and has room for `bytes`.
@@ -93,8 +113,15 @@ class ClusterView {
   }
 
  private:
+  struct Home {
+    uint32_t disks = 0;
+    size_t zones = 0;
+    bool takes_back = false;
+    std::array<uint32_t, kFragmentsMax + 1> per_domain{};
+  };
   struct All {
-    explicit All(std::vector<ServerView> of) : servers(std::move(of)) {
+    All(std::vector<ServerView> of, ClassMap their_classes)
+        : servers(std::move(of)), classes(std::move(their_classes)) {
       uint32_t last = 0;
       for (const ServerView& server : servers) {
         last = std::max(last, server.server.value());
@@ -120,24 +147,47 @@ class ClusterView {
 
     void FindDomains() {
       absl::flat_hash_map<absl::string_view, uint32_t> numbers;
-      std::vector<uint32_t> disks;
+      std::array<bool, kTiers> used = {true};
       for (const ServerView& server : servers) {
-        domain.push_back(numbers.try_emplace(server.domain, disks.size()).first->second);
-        disks.resize(numbers.size());
-        disks[domain.back()] += server.managed && !server.draining ? 1 : 0;
+        domain.push_back(numbers.try_emplace(server.domain, numbers.size()).first->second);
+        used[server.tier] = true;
       }
-      for (uint32_t n = 0; n <= kFragmentsMax; ++n) per_domain[n] = SpreadLimit(disks, n);
+      for (Tier tier = 0; tier < kTiers; ++tier) {
+        if (used[tier]) homes[tier] = FindHome(tier, numbers.size());
+      }
     }
+
+    Home FindHome(Tier tier, size_t domains) const {
+      Home home;
+      std::vector<uint32_t> disks(domains);
+      std::vector<bool> zones(roomiest.size());
+      for (size_t i = 0; i < servers.size(); ++i) {
+        const ServerView& server = servers[i];
+        if (!server.managed || server.draining || (tier != 0 && server.tier != tier)) continue;
+        ++home.disks;
+        ++disks[domain[i]];
+        zones[zone[i]] = true;
+        home.takes_back |= server.TakesBack(1);
+      }
+      home.zones = static_cast<size_t>(std::count(zones.begin(), zones.end(), true));
+      for (uint32_t n = 0; n <= kFragmentsMax; ++n) home.per_domain[n] = SpreadLimit(disks, n);
+      return home;
+    }
+
     const std::vector<ServerView> servers;
+    const ClassMap classes;
     std::vector<int32_t> position;  // by server index
     std::vector<uint32_t> zone;     // by position
     std::vector<uint32_t> domain;   // by position
-    std::array<uint32_t, kFragmentsMax + 1> per_domain{};
+    std::array<Home, kTiers> homes;
     // Of each zone: room on the server there that takes replicas and has most of it. Most first.
     std::vector<std::pair<uint64_t, uint32_t>> roomiest;
     double free_bytes = 0;
     double capacity_bytes = 0;
   };
+
+  const Home& HomeOf(StorageClass of) const { return all_->homes[classes().tier(of)]; }
+
   std::shared_ptr<const All> all_;
   std::shared_ptr<const Copysets> copysets_;
 };

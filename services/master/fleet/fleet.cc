@@ -136,6 +136,7 @@ ClusterView Fleet::MakeView() const {
     server.server = index;
     server.zone = entry.zone();
     server.domain = DomainOf(entry);
+    server.tier = directory_.TierOf(entry);
     server.managed = !entry.no_placement();
     server.alive = server.managed && state == LivenessState::kAlive;
     server.live = server.alive || (server.managed && state == LivenessState::kSuspect);
@@ -154,7 +155,7 @@ ClusterView Fleet::MakeView() const {
           server.alive && MayTakeReplicas(entry) && report->health == v1::SERVER_HEALTH_OK;
     }
   }
-  return ClusterView(std::move(servers), copysets_);
+  return ClusterView(std::move(servers), copysets_, directory_.classes());
 }
 
 const ShardReports* Fleet::ReportsOf(ShardId shard) {
@@ -264,9 +265,34 @@ std::vector<PlacementCandidate> Fleet::Candidates(const std::vector<std::string>
     }
     candidates.push_back({index, server.zone(), FreeBytes(index),
                           absl::c_linear_search(avoid_ids, server.server_id()),
-                          report->capacity_bytes, IsOnAny(server, machines), DomainOf(server)});
+                          report->capacity_bytes, IsOnAny(server, machines), DomainOf(server),
+                          directory_.TierOf(server)});
   }
   return candidates;
+}
+
+std::vector<PlacementCandidate> Fleet::HomeCandidates(
+    StorageClass of, uint64_t bytes, const std::vector<std::string>& avoid_ids) const {
+  std::vector<PlacementCandidate> candidates = Candidates(avoid_ids);
+  const Tier tier = directory_.classes().tier(of);
+  if (tier == 0) return candidates;
+  std::erase_if(candidates, [&](const PlacementCandidate& disk) {
+    return disk.tier != tier || std::min(disk.free_bytes, AvailableBytes(disk.server)) <
+                                    bytes + HeadroomBytes(disk.capacity_bytes);
+  });
+  return candidates;
+}
+
+std::vector<PlacementCandidate> Fleet::StripeCandidates(
+    const ReplicaRule& rule, uint32_t fragments, uint64_t bytes,
+    const std::vector<std::string>& avoid_ids) const {
+  std::vector<PlacementCandidate> home = HomeCandidates(rule.storage_class, bytes, avoid_ids);
+  const Tier tier = directory_.classes().tier(rule.storage_class);
+  if (tier == 0 || home.size() >= fragments) return home;
+  std::vector<PlacementCandidate> all = Candidates(avoid_ids);
+  const bool is_full =
+      std::cmp_less(home.size(), std::ranges::count(all, tier, &PlacementCandidate::tier));
+  return is_full || home.size() < rule.wanted ? all : home;
 }
 
 uint64_t Fleet::TakenBytes(ServerIndex server) const {
@@ -400,6 +426,7 @@ void ServerDirectory::Recall(const v1::Registry& registry) {
 void ServerDirectory::Take(const v1::Registry& registry) {
   registry_ = registry;
   settings_ = registry.settings();
+  classes_ = ClassMap(registry);
   by_index_.clear();
   by_id_.clear();
   for (int i = 0; i < registry_.servers_size(); ++i) {

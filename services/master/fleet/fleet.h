@@ -22,6 +22,7 @@
 #include "services/master/fleet/replica_map.h"
 #include "services/master/fleet/replica_status.h"
 #include "services/master/metadata/chunks/chunk_catalog.h"
+#include "services/master/metadata/objects/replica_source.h"
 #include "services/master/metadata/requests.h"
 
 namespace ballast::master {
@@ -50,6 +51,10 @@ class ServerDirectory {
 
   // Settings in force: the registry's, and until it is known the documented defaults.
   const v1::Settings& settings() const { return settings_; }
+  const ClassMap& classes() const { return classes_; }
+  Tier TierOf(const v1::RegisteredServer& server) const {
+    return classes_.TierOfLabel(DiskLabel(server));
+  }
 
  private:
   void Take(const v1::Registry& registry);
@@ -57,6 +62,7 @@ class ServerDirectory {
   bool recalled_ = false;
   v1::Registry registry_;
   v1::Settings settings_ = DefaultSettings();
+  ClassMap classes_;
   std::map<ServerIndex, int> by_index_;            // position in registry_.servers()
   std::map<std::string, int, std::less<>> by_id_;  // likewise
 };
@@ -121,6 +127,14 @@ class Fleet {
   const Copysets* copysets() const { return copysets_.get(); }
   // Servers that may take new replicas; `avoid_ids` are marked.
   std::vector<PlacementCandidate> Candidates(const std::vector<std::string>& avoid_ids) const;
+  // Those of them in the class's home, without the ones that have no room for `bytes` beside their headroom.
+  std::vector<PlacementCandidate> HomeCandidates(StorageClass of, uint64_t bytes,
+                                                 const std::vector<std::string>& avoid_ids) const;
+  // For a stripe or bundle of an object with this rule: the home's candidates. It is all of them instead if the home
+  // is too full, or cannot even hold the replicas that would wait there for a failed disk.
+  std::vector<PlacementCandidate> StripeCandidates(const ReplicaRule& rule, uint32_t fragments,
+                                                   uint64_t bytes,
+                                                   const std::vector<std::string>& avoid_ids) const;
   // True while a chunk would get all its replicas in the zone of `chain` only because the servers
   // of other zones have not reported to this leader yet, or are reconnecting. At most for a second,
   // since they may be down.

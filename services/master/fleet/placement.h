@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -8,7 +9,9 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "common/base/byte_units.h"
 #include "common/base/rng.h"
+#include "common/types/cluster/class_map.h"
 #include "common/types/ids.h"
 #include "services/master/fleet/liveness.h"
 
@@ -25,7 +28,13 @@ struct PlacementCandidate {
   uint64_t capacity_bytes = 0;
   bool avoid_machine = false;  // the caller found another server of its machine silent
   std::string domain = {};     // ServerView's
+  Tier tier = 0;
 };
+
+// The free space that deleted objects must leave on a disk: 1/32 of it, and at most 16 GiB.
+inline uint64_t HeadroomBytes(uint64_t capacity_bytes) {
+  return std::min(capacity_bytes / 32, GiB(16));
+}
 
 // How all registered servers stand, to explain a refusal.
 struct ServerCensus {

@@ -100,6 +100,7 @@ struct StripeStatus {
   bool broken = false;  // the bundle has wrong parity, or too few present pieces to decode
   // Nothing relies on its parity. A rebuild still tries it, since some of it may be right.
   bool wrong_parity = false;
+  StorageClass storage_class = StorageClass::kStandard;  // of the fragment that this describes
 
   bool bundled() const { return bundle.has_value(); }
   // The fragment is a whole chunk of an object, and can be read without its siblings.
@@ -169,7 +170,8 @@ struct StripeStatus {
              view.DomainAt(static_cast<size_t>(r.position)) == view.DomainAt(position);
     });
     return !HasSiblingOn(view.at(position).server) &&
-           beside < static_cast<int>(view.FragmentsPerDomain(layout.profile.fragments()));
+           beside <
+               static_cast<int>(view.FragmentsPerDomain(layout.profile.fragments(), storage_class));
   }
 };
 
@@ -183,7 +185,21 @@ struct ChunkStatus {
   bool full = false;
   absl::InlinedVector<ReplicaStatus, ChunkRecord::kSlots> replicas;
   std::optional<StripeStatus> stripe = std::nullopt;  // if it is a fragment
+  StorageClass storage_class = StorageClass::kStandard;
 
+  // Its loss deletes its object, and is no fault of the store.
+  bool IsExpendable(const ClusterView& view) const {
+    return view.classes().expendable(storage_class) && wanted_replicas == 1 && !stripe.has_value();
+  }
+  // Whether a replica is to stay, and outside the chunk's home. Requires: the status was made with `view`.
+  bool IsDisplaced(const ClusterView& view, const ReplicaStatus& replica) const {
+    return replica.present() && !replica.draining &&
+           !view.IsHome(storage_class, static_cast<size_t>(replica.position));
+  }
+  int CountDisplaced(const ClusterView& view) const {
+    if (view.classes().tier(storage_class) == 0) return 0;
+    return Count([&](const ReplicaStatus& r) { return IsDisplaced(view, r); });
+  }
   bool bundled() const { return stripe.has_value() && stripe->bundled(); }
   bool unbundling() const { return stripe.has_value() && stripe->unbundling(); }
   // Draining a bundle frees space, so its copies may use some of what a server keeps free.
@@ -255,6 +271,7 @@ ChunkStatus StatusOfChunk(ChunkHandle handle, const ChunkRecord& record, HolderO
   chunk.length_bytes = record.length_bytes();
   chunk.crc32c = record.crc32c();
   chunk.wanted_replicas = record.wanted_replicas();
+  chunk.storage_class = record.storage_class();
   record.ForEachReplica([&](ServerIndex server, uint8_t flags) {
     chunk.replicas.push_back(JudgeReplica(server, flags, holder(server)));
   });
@@ -274,6 +291,7 @@ ChunkStatus StatusWithStripe(const ChunkTable& table, ChunkHandle handle, const 
   stripe.layout = pieces.layout;
   stripe.index = pieces.IndexOf(handle.sequence());
   stripe.bundle = pieces.bundle;
+  stripe.storage_class = record.storage_class();
   pieces.ForEach(table, [&](uint32_t index, const ChunkRecord& fragment) {
     const ChunkStatus status = judge(stripe.HandleOf(index), fragment);
     for (const ReplicaStatus& replica : status.replicas) stripe.holders.push_back({index, replica});

@@ -33,14 +33,17 @@ void WriteSafety::OnRegistryChanged() {
   const auto& servers = fleet_.directory().registry().servers();
   const auto number_by = [&](const auto& name_of) {
     std::map<absl::string_view, uint32_t> numbers;
-    std::set<uint32_t> in_use;
+    std::array<std::set<uint32_t>, kTiers> in_use;
     for (const v1::RegisteredServer& server : servers) {
       const uint32_t number = numbers.try_emplace(name_of(server), numbers.size()).first->second;
       domains_.resize(std::max<size_t>(domains_.size(), server.server_index() + 1));
       domains_[server.server_index()] = number;
-      if (MayTakeReplicas(server)) in_use.insert(number);
+      if (!MayTakeReplicas(server)) continue;
+      in_use[0].insert(number);
+      in_use[fleet_.directory().TierOf(server)].insert(number);
     }
-    domain_count_ = in_use.size();
+    for (size_t tier = 0; tier < kTiers; ++tier) tier_domains_[tier] = in_use[tier].size();
+    domain_count_ = tier_domains_[0];
     return domain_count_ > 1;
   };
   has_machines_ = number_by([](const auto& server) { return absl::string_view(server.zone()); }) ||
@@ -152,15 +155,16 @@ WriteSafety::Spread WriteSafety::Needed(const ChunkWrite& write, const Choice& c
       std::min(wanted, std::max(choice.usable.domains, least))};
 }
 
-bool WriteSafety::IsComplete(absl::Span<const ServerIndex> servers,
-                             uint32_t wanted_replicas) const {
+bool WriteSafety::IsComplete(absl::Span<const ServerIndex> servers, uint32_t wanted_replicas,
+                             StorageClass of) const {
+  const size_t domains = tier_domains_[fleet_.directory().classes().tier(of)];
   return servers.size() >= wanted_replicas &&
-         SpreadOf(servers).domains >= std::min<size_t>(wanted_replicas, domain_count_);
+         SpreadOf(servers).domains >= std::min<size_t>(wanted_replicas, domains);
 }
 
 bool WriteSafety::MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers,
                           SteadyTime now) const {
-  if (IsComplete(servers, write.wanted_replicas)) return true;
+  if (IsComplete(servers, write.wanted_replicas, write.storage_class)) return true;
   const Spread needed = Needed(write, ChoiceOf(write, kSharedExcuseToSeal, now), now);
   // A server that has fallen silent since is not needed, so it cannot stand in for one that is.
   absl::InlinedVector<ServerIndex, kReplicasMax> alive;
@@ -172,10 +176,10 @@ bool WriteSafety::MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex>
 }
 
 bool WriteSafety::MaySealStripe(absl::Span<const ServerIndex> servers,
-                                const ProtectionPolicy& policy) const {
+                                const ProtectionPolicy& policy, StorageClass of) const {
   if (servers.size() > std::min<size_t>(policy.disks(), kFragmentsMax))
     return true;  // no limit applies
-  const uint32_t most = policy.FragmentsPerDomain({static_cast<uint32_t>(servers.size()), 0});
+  const uint32_t most = policy.FragmentsPerDomain({static_cast<uint32_t>(servers.size()), 0}, of);
   std::map<std::string, uint32_t> fragments;
   return absl::c_all_of(servers, [&](ServerIndex server) {
     const v1::RegisteredServer* const entry = fleet_.directory().Find(server);
@@ -209,7 +213,7 @@ absl::StatusOr<std::vector<PlacementCandidate>> WriteSafety::Candidates(
           candidate.avoid, rng.Next(), &candidate);
     }
   }
-  if (IsComplete(used, write.wanted_replicas)) return candidates;
+  if (IsComplete(used, write.wanted_replicas, write.storage_class)) return candidates;
 
   const Choice choice = ChoiceOf(write, kSharedExcuseToPlace, now);
   if (write.wanted_replicas > 1 && choice.usable.domains < 2 && choice.possible.domains > 1) {
@@ -240,22 +244,48 @@ absl::StatusOr<std::vector<PlacementCandidate>> WriteSafety::Candidates(
   return candidates;
 }
 
+ProtectionPolicy::Disks ProtectionPolicy::Disks::Of(const FailureDomains& domains,
+                                                    size_t machines) {
+  Disks disks;
+  std::vector<uint32_t> counts;
+  for (const auto& domain : domains) disks.count += counts.emplace_back(domain.size());
+  for (uint32_t i = 0; i < disks.automatic.size(); ++i) {
+    disks.automatic[i] = ChooseProfile(domains, i);
+    disks.compact[i] = ChooseCompactProfile(domains, machines, i);
+  }
+  for (uint32_t i = 0; i < disks.per_domain.size(); ++i) {
+    disks.per_domain[i] = SpreadLimit(counts, i);
+  }
+  return disks;
+}
+
 ProtectionPolicy::ProtectionPolicy(const v1::Settings& settings, const FailureDomains& domains,
-                                   size_t machines)
-    : default_replicas_(settings.default_replicas()) {
+                                   size_t machines, ClassMap classes,
+                                   const std::map<Tier, FailureDomains>& of_tiers)
+    : default_replicas_(settings.default_replicas()), classes_(std::move(classes)) {
   for (const v1::Protection& protection : settings.protections()) {
     rules_.try_emplace("", Rule{default_replicas_, {}, {}});
     rules_[protection.bucket()] = {
         protection.bucket().empty() ? default_replicas_ : protection.failures() + 1,
         protection.mode(), ErasureProfile::Of(protection)};
   }
-  std::vector<uint32_t> counts;
-  for (const auto& disks : domains) disks_ += counts.emplace_back(disks.size());
-  for (uint32_t i = 0; i < automatic_.size(); ++i) {
-    automatic_[i] = ChooseProfile(domains, i);
-    compact_[i] = ChooseCompactProfile(domains, std::max(machines, domains.size()), i);
+  for (const v1::ClassRule& rule : settings.classes()) {
+    if (!rule.has_protection()) continue;
+    class_rules_[StorageClassNamed(rule.name())] = {rule.protection().failures() + 1,
+                                                    rule.protection().mode(),
+                                                    ErasureProfile::Of(rule.protection())};
   }
-  for (uint32_t i = 0; i < per_domain_.size(); ++i) per_domain_[i] = SpreadLimit(counts, i);
+  machines = std::max(machines, domains.size());
+  tiers_[0] = Disks::Of(domains, machines);
+  for (const auto& [tier, its_domains] : of_tiers) {
+    Disks& disks = tiers_[tier] = Disks::Of(its_domains, machines);
+    // The store survives more lost disks than one tier with a disk in each of three machines.
+    for (uint32_t failures = 0; failures < disks.compact.size(); ++failures) {
+      if (disks.compact[failures].parity < std::min(failures, tiers_[0].compact[failures].parity)) {
+        disks.compact[failures] = disks.automatic[failures];
+      }
+    }
+  }
 }
 
 const ProtectionPolicy::Rule& ProtectionPolicy::RuleOf(absl::string_view bucket) const {
@@ -263,40 +293,69 @@ const ProtectionPolicy::Rule& ProtectionPolicy::RuleOf(absl::string_view bucket)
   return (own == rules_.end() ? rules_.begin() : own)->second;
 }
 
-ErasureProfile ProtectionPolicy::Resolve(const Rule& rule, uint32_t replicas) const {
+ErasureProfile ProtectionPolicy::Resolve(absl::string_view bucket, StorageClass of,
+                                         uint32_t replicas) const {
+  const auto of_class = class_rules_.find(of);
+  const Rule& rule = of_class == class_rules_.end() ? RuleOf(bucket) : of_class->second;
+  const Disks& disks = DisksOf(of, replicas);
   const uint32_t failures = std::clamp(replicas, 1u, kReplicasMax) - 1;
   if (rule.mode == v1::ERASURE_MODE_FIXED && rule.fixed.valid() && rule.fixed.parity >= failures &&
-      rule.fixed.fragments() <= disks_) {
+      rule.fixed.fragments() <= disks.count) {
     return rule.fixed;
   }
-  if (rule.mode == v1::ERASURE_MODE_COMPACT) return compact_[failures];
+  if (rule.mode == v1::ERASURE_MODE_COMPACT) return disks.compact[failures];
   const bool codes = rule.mode == v1::ERASURE_MODE_AUTO || rule.mode == v1::ERASURE_MODE_FIXED;
-  return codes ? automatic_[failures] : ErasureProfile();
+  return codes ? disks.automatic[failures] : ErasureProfile();
 }
 
-std::optional<uint32_t> ProtectionPolicy::BucketReplicas(absl::string_view key) const {
+StorageClass ProtectionPolicy::ClassFor(const Shard& shard, absl::string_view key,
+                                        StorageClass named) const {
+  if (!classes_.defines(named)) return StorageClass::kStandard;
+  const mlog::BucketRules* const rules =
+      classes_.expendable(named) ? shard.FindRules(BucketOfKey(key)) : nullptr;
+  const bool keeps = rules != nullptr && (rules->versioning() != mlog::VERSIONING_UNSPECIFIED ||
+                                          !rules->replication().targets().empty());
+  return keeps ? StorageClass::kStandard : named;
+}
+
+std::optional<uint32_t> ProtectionPolicy::OwnReplicas(absl::string_view key,
+                                                      StorageClass of) const {
   const auto own = rules_.find(BucketOfKey(key));
-  if (own == rules_.end() || own->first.empty()) return std::nullopt;
-  return own->second.replicas;
+  if (own == rules_.end() || own->first.empty()) return classes_.replicas(of);
+  return std::max(own->second.replicas, classes_.replicas(of).value_or(0));
+}
+
+ReplicaRule ProtectionPolicy::RuleFor(const Shard& shard, const ObjectRecord& object,
+                                      uint64_t registry_version) const {
+  const StorageClass storage_class = ClassFor(shard, object);
+  const std::optional<uint32_t> own = OwnReplicas(object.key(), storage_class);
+  ReplicaRule rule = shard.DefaultOf(own.value_or(default_replicas_), registry_version)
+                         .Rebind(object.rule(), own.has_value() ? mlog::REPLICA_SOURCE_BUCKET
+                                                                : mlog::REPLICA_SOURCE_DEFAULT);
+  rule.storage_class = storage_class;
+  return rule;
 }
 
 ErasureProfile ProtectionPolicy::ProfileFor(absl::string_view key,
                                             const ReplicaRule& replicas) const {
   if (!enabled() || replicas.source == v1::master_log::REPLICA_SOURCE_EXPLICIT) return {};
-  return Resolve(RuleOf(BucketOfKey(key)), replicas.wanted);
+  return Resolve(BucketOfKey(key), replicas.storage_class, replicas.wanted);
 }
 
-std::string ProtectionPolicy::DescribePlacement(ErasureProfile profile) const {
+std::string ProtectionPolicy::DescribePlacement(ErasureProfile profile, StorageClass of) const {
   std::string text =
       absl::StrCat("it takes ", profile.fragments(), " working disks with free space");
-  if (const uint32_t limit = FragmentsPerDomain(profile); limit < profile.fragments()) {
+  if (classes_.tier(of) != 0) absl::StrAppend(&text, " for the class ", StorageClassName(of));
+  if (const uint32_t limit = FragmentsPerDomain(profile, of); limit < profile.fragments()) {
     absl::StrAppend(&text, ", at most ", limit, " of them in one machine or zone");
   }
   return text;
 }
 
-ErasureProfile ProtectionPolicy::ProfileOfBucket(absl::string_view bucket) const {
-  return enabled() ? Resolve(RuleOf(bucket), RuleOf(bucket).replicas) : ErasureProfile();
+ErasureProfile ProtectionPolicy::ProfileOfBucket(absl::string_view bucket, StorageClass of) const {
+  if (!enabled()) return {};
+  return Resolve(bucket, of,
+                 OwnReplicas(absl::StrCat(bucket, "/"), of).value_or(default_replicas_));
 }
 
 }  // namespace ballast::master

@@ -19,6 +19,7 @@
 #include "services/master/fleet/fleet.h"
 #include "services/master/metadata/objects/draft_table.h"
 #include "services/master/metadata/objects/replica_source.h"
+#include "services/master/metadata/shard/shard.h"
 
 namespace ballast::master {
 
@@ -28,27 +29,39 @@ class ProtectionPolicy {
   ProtectionPolicy() = default;  // replicas for everything
   explicit ProtectionPolicy(uint32_t default_replicas) : default_replicas_(default_replicas) {}
   // No domain is empty, and no capacity is 0. `machines`: that have these disks; 0: one per domain.
-  ProtectionPolicy(const v1::Settings& settings, const FailureDomains& domains,
-                   size_t machines = 0);
+  // `of_tiers`: the disks of each tier but 0.
+  ProtectionPolicy(const v1::Settings& settings, const FailureDomains& domains, size_t machines = 0,
+                   ClassMap classes = {}, const std::map<Tier, FailureDomains>& of_tiers = {});
 
   // False while no protection has ever been set, so that no stripe exists.
   bool enabled() const { return !rules_.empty(); }
   bool has_buckets() const { return rules_.size() > 1; }
   uint32_t default_replicas() const { return default_replicas_; }
-  uint32_t disks() const { return disks_; }
+  uint32_t disks() const { return tiers_[0].count; }
+  const ClassMap& classes() const { return classes_; }
 
-  // The replicas of an object that requests no number, if its bucket has its own protection.
-  std::optional<uint32_t> BucketReplicas(absl::string_view key) const;
+  // The class in which an object is to be stored. It is STANDARD if the named one is undefined, or is expendable and
+  // the bucket keeps versions or is replicated.
+  StorageClass ClassFor(const Shard& shard, absl::string_view key, StorageClass named) const;
+  StorageClass ClassFor(const Shard& shard, const ObjectRecord& object) const {
+    return classes_.has_other_classes() ? ClassFor(shard, object.key(), object.NamedClass())
+                                        : StorageClass::kStandard;
+  }
+  // The replicas of an object that requests no number, if its bucket or class has its own protection: the greater.
+  std::optional<uint32_t> OwnReplicas(absl::string_view key, StorageClass of = {}) const;
+  // What an object's rule is to become, under the settings of this registry version.
+  ReplicaRule RuleFor(const Shard& shard, const ObjectRecord& object,
+                      uint64_t registry_version) const;
   // For the chunks of at least kCodedChunkBytesMin. With it, the store as a whole survives no less than
   // with the object's replicas.
   ErasureProfile ProfileFor(absl::string_view key, const ReplicaRule& replicas) const;
   // For new objects of a bucket, or with an empty name of the store.
-  ErasureProfile ProfileOfBucket(absl::string_view bucket) const;
-  uint32_t FragmentsPerDomain(ErasureProfile profile) const {
-    return per_domain_[profile.fragments()];
+  ErasureProfile ProfileOfBucket(absl::string_view bucket, StorageClass of = {}) const;
+  uint32_t FragmentsPerDomain(ErasureProfile profile, StorageClass of = {}) const {
+    return DisksOf(of, profile.fragments()).per_domain[profile.fragments()];
   }
   // For an operator: what the placement of a stripe requires.
-  std::string DescribePlacement(ErasureProfile profile) const;
+  std::string DescribePlacement(ErasureProfile profile, StorageClass of = {}) const;
 
   friend bool operator==(const ProtectionPolicy&, const ProtectionPolicy&) = default;
 
@@ -61,15 +74,31 @@ class ProtectionPolicy {
     friend bool operator==(const Rule&, const Rule&) = default;
   };
 
+  // What some disks allow.
+  struct Disks {
+    static Disks Of(const FailureDomains& domains, size_t machines);
+
+    uint32_t count = 0;
+    std::array<ErasureProfile, kReplicasMax> automatic{};  // by failures
+    std::array<ErasureProfile, kReplicasMax> compact{};    // by failures
+    std::array<uint32_t, kFragmentsMax + 1> per_domain{};  // by fragments
+
+    friend bool operator==(const Disks&, const Disks&) = default;
+  };
+
   const Rule& RuleOf(absl::string_view bucket) const;
-  ErasureProfile Resolve(const Rule& rule, uint32_t replicas) const;
+  // Those of the class's home, or all if they are fewer than `needed`.
+  const Disks& DisksOf(StorageClass of, uint32_t needed) const {
+    const Disks& home = tiers_[classes_.tier(of)];
+    return home.count >= needed ? home : tiers_[0];
+  }
+  ErasureProfile Resolve(absl::string_view bucket, StorageClass of, uint32_t replicas) const;
 
   std::map<std::string, Rule, std::less<>> rules_;  // by bucket; the store's has the empty name
   uint32_t default_replicas_ = 0;
-  uint32_t disks_ = 0;
-  std::array<ErasureProfile, kReplicasMax> automatic_{};  // by failures
-  std::array<ErasureProfile, kReplicasMax> compact_{};    // by failures
-  std::array<uint32_t, kFragmentsMax + 1> per_domain_{};  // by fragments
+  ClassMap classes_;
+  std::map<StorageClass, Rule> class_rules_;  // of those with their own protection
+  std::array<Disks, kTiers> tiers_ = {};
 };
 
 // A replicated chunk that a client writes.
@@ -78,6 +107,7 @@ struct ChunkWrite {
   uint32_t wanted_replicas = 0;
   uint32_t required_replicas = 0;
   uint64_t bytes = 0;
+  StorageClass storage_class = StorageClass::kStandard;
 };
 
 // Decides whether a new chunk is safe enough, for placement, for sealing and for `ballast status`
@@ -113,9 +143,11 @@ class WriteSafety {
   bool MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers,
                SteadyTime now) const;
   // With a fragment on each server, no domain has more than `policy` allows.
-  bool MaySealStripe(absl::Span<const ServerIndex> servers, const ProtectionPolicy& policy) const;
-  // Whether a chunk on these servers has all the protection that a healthy cluster would give it.
-  bool IsComplete(absl::Span<const ServerIndex> servers, uint32_t wanted_replicas) const;
+  bool MaySealStripe(absl::Span<const ServerIndex> servers, const ProtectionPolicy& policy,
+                     StorageClass of = {}) const;
+  // Whether a chunk on these servers has all the protection that a healthy cluster would give it in its class.
+  bool IsComplete(absl::Span<const ServerIndex> servers, uint32_t wanted_replicas,
+                  StorageClass of) const;
   bool FailsWrites(ServerIndex server, SteadyTime now) const;
 
  private:
@@ -149,9 +181,10 @@ class WriteSafety {
                  SteadyTime now) const;
 
   const Fleet& fleet_;
-  std::vector<uint32_t> domains_;  // by server index
-  size_t domain_count_ = 0;        // of the servers that may take replicas
-  bool has_machines_ = false;      // the domains are zones or hosts
+  std::vector<uint32_t> domains_;                 // by server index
+  size_t domain_count_ = 0;                       // of the servers that may take replicas
+  std::array<size_t, kTiers> tier_domains_ = {};  // likewise; tier 0 has all
+  bool has_machines_ = false;                     // the domains are zones or hosts
   std::map<ServerIndex, Failure> failures_;
   std::optional<Period> confined_;  // writes have found no second domain, and none has reached one
 };
@@ -161,11 +194,12 @@ class WriteSafety {
 inline ReplicaRule ReplicasOfNextChunk(const DraftTable& drafts, const Draft& draft,
                                        const ProtectionPolicy& policy) {
   const Draft& whole = draft.is_part() ? *drafts.Find(draft.upload) : draft;
-  ReplicaRule rule{whole.replica_source, whole.wanted_replicas};
+  ReplicaRule rule = whole.rule();
   if (rule.source == v1::master_log::REPLICA_SOURCE_DEFAULT ||
       rule.source == v1::master_log::REPLICA_SOURCE_BUCKET) {
-    rule.wanted =
-        std::max(rule.wanted, policy.BucketReplicas(whole.key).value_or(policy.default_replicas()));
+    rule.wanted = std::max(
+        rule.wanted,
+        policy.OwnReplicas(whole.key, whole.storage_class).value_or(policy.default_replicas()));
   }
   return rule;
 }

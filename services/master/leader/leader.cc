@@ -161,6 +161,7 @@ void Leader::Tick() {
   commands.Flush();
   CorrectLocations();
   default_replicas.Tick();
+  expendable.Tick();
   migrations.Tick();
   sender.Tick();
   receiver.Step();
@@ -313,7 +314,9 @@ void Leader::OnChunkAdded(ChunkHandle handle, ChunkRecord& record) {
   if (record.stripe().has_value()) return;
   const ServerList servers = record.LoggedServers();
   safety.OnSealed(servers);
-  if (!safety.IsComplete(servers, record.wanted_replicas())) repair.OnShortWrite(handle);
+  if (!safety.IsComplete(servers, record.wanted_replicas(), record.storage_class())) {
+    repair.OnShortWrite(handle);
+  }
 }
 
 void Leader::OnLocationsChanged(ChunkHandle handle, ChunkRecord& record) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -28,6 +29,7 @@
 #include "services/master/leader/repair/census_queue.h"
 #include "services/master/leader/repair/copy_driver.h"
 #include "services/master/leader/repair/default_replicas_loop.h"
+#include "services/master/leader/repair/expendable_loop.h"
 #include "services/master/leader/repair/fsck.h"
 #include "services/master/leader/repair/heartbeat_handler.h"
 #include "services/master/leader/repair/maintenance_report.h"
@@ -156,6 +158,7 @@ class Leader final : public ChunkObserver {
   Fsck fsck;
   CensusQueue census;
   DefaultReplicasLoop default_replicas;
+  ExpendableLoop expendable{*this};
   SpaceReclaimer space;
   HeadroomKeeper headroom{*this};
   ExpiryLoop expiry;
@@ -180,6 +183,12 @@ class Leader final : public ChunkObserver {
   void SkipHandles();
   void DeleteGarbage();
   void CorrectLocations();
+  // The chains of a write, and in `candidates` the servers that they were chosen from. The first gives none unless
+  // the class has a home in which every chunk gets all its protection.
+  std::optional<Chains> PlaceAtHome(const PlacementRequest& request, ChunksToPlace wish,
+                                    std::vector<PlacementCandidate>& candidates);
+  absl::StatusOr<Chains> PlaceAnywhere(const PlacementRequest& request, const ChunksToPlace& wish,
+                                       std::vector<PlacementCandidate>& candidates);
   // What a refusal for want of room says of deleted objects.
   std::string RoomToCome() const;
 

@@ -192,8 +192,14 @@ bool Member::MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> serv
   return leader_ != nullptr && leader_->safety.MaySeal(write, servers, leader_->Now());
 }
 
-bool Member::MaySealStripe(absl::Span<const ServerIndex> servers) const {
-  return leader_ != nullptr && leader_->safety.MaySealStripe(servers, policy());
+bool Member::MaySealStripe(absl::Span<const ServerIndex> servers, StorageClass of) const {
+  return leader_ != nullptr && leader_->safety.MaySealStripe(servers, policy(), of);
+}
+
+bool Member::DeleteIfLost(const ObjectRecord& object) const {
+  return leader_ != nullptr && object.storage_class() != StorageClass::kStandard &&
+         leader_->expendable.DeleteIfLost(*machine_.FindShard(machine_.ShardOf(object.key())),
+                                          object);
 }
 
 PlacementView::Standing Member::StandingOf(ServerIndex server) const {

@@ -96,7 +96,8 @@ class Member final : public PlacementView {
   Standing StandingOf(ServerIndex server) const override;
   bool AwaitsFirstHeartbeats() const override;
   bool MaySeal(const ChunkWrite& write, absl::Span<const ServerIndex> servers) const override;
-  bool MaySealStripe(absl::Span<const ServerIndex> servers) const override;
+  bool MaySealStripe(absl::Span<const ServerIndex> servers, StorageClass of) const override;
+  bool DeleteIfLost(const ObjectRecord& object) const override;
   void ReportBadReplica(ChunkHandle handle, absl::string_view server_id) override;
 
  private:

@@ -48,6 +48,17 @@ void CompleteReplicaSource(mlog::Command& command) {
 // Drops the fields that a command can do without.
 void FitToLevel(FeatureLevel level, mlog::Command& command) {
   if (level < kLinksLevel && command.has_commit()) command.mutable_commit()->clear_part_digests();
+  if (level < kClassesLevel && command.has_update_metadata()) {
+    command.mutable_update_metadata()->clear_transition();
+  }
+  const auto omit_standard = [](auto& op) {
+    if (op.storage_class() == 0) op.clear_storage_class();
+  };
+  if (command.has_begin_write()) omit_standard(*command.mutable_begin_write());
+  if (command.has_begin_upload()) omit_standard(*command.mutable_begin_upload());
+  if (command.seal_chunks().has_binding()) {
+    omit_standard(*command.mutable_seal_chunks()->mutable_binding());
+  }
   // The endpoints send the rule again once the group has its level.
   if (level < kEncryptedRuleLevel && command.has_set_group_rules()) {
     command.mutable_set_group_rules()->clear_encrypted();

@@ -109,8 +109,6 @@ std::map<ServerIndex, uint64_t> EstimateDeletedBytes(const MasterMachine& machin
   return bytes;
 }
 
-uint64_t HeadroomBytes(uint64_t capacity_bytes) { return std::min(capacity_bytes / 32, GiB(16)); }
-
 HeadroomPlan PlanHeadroom(absl::Span<const DiskSpace> disks, size_t width) {
   HeadroomPlan plan;
   plan.exhausted = ReclaimingWidens(disks, width, kWorthWaitingOneIn, [](const DiskSpace& disk) {

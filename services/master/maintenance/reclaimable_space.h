@@ -20,9 +20,6 @@ class MasterMachine;
 // The doomed bytes of the shards served, divided among the servers like a sample of about 2,000 chunks.
 std::map<ServerIndex, uint64_t> EstimateDeletedBytes(const MasterMachine& machine);
 
-// The free space that deleted objects must leave on a disk: 1/32 of it, and at most 16 GiB.
-uint64_t HeadroomBytes(uint64_t capacity_bytes);
-
 struct DiskSpace {
   absl::string_view domain;
   uint64_t capacity_bytes = 0;

@@ -12,6 +12,7 @@
 #include "common/types/chunks/erasure_profile.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "common/types/objects/storage_class.h"
 #include "services/master/metadata/objects/version_commands.h"
 
 namespace ballast::master {
@@ -81,6 +82,12 @@ ReplicaSource SourceOfRequested(uint32_t wanted_replicas) {
   return wanted_replicas == 0 ? mlog::REPLICA_SOURCE_DEFAULT : mlog::REPLICA_SOURCE_EXPLICIT;
 }
 
+// The leader then replaces it by the class in which the chunks are stored (FollowBucket).
+template <typename Op>
+void RequestClass(absl::string_view name, Op& op) {
+  if (!name.empty()) op.set_storage_class(ClassNumber(StorageClassNamed(name)));
+}
+
 // What all commands have that store a new object at a key.
 template <typename Request, typename Op>
 void CopyReplacement(const Request& request, const CommandContext& context, mlog::Command& command,
@@ -130,6 +137,11 @@ absl::StatusOr<MetadataList> MergedMetadata(
   return CheckedMetadata(merged);
 }
 
+bool SetsOnlyStorageClass(const mlog::Command::UpdateMetadata& op) {
+  return !op.has_modified_unix_ms() && op.remove_prefixes().empty() && op.metadata_size() == 1 &&
+         op.metadata(0).name() == kStorageClassEntry;
+}
+
 mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
                         const CommandContext& context) {
   mlog::Command command =
@@ -140,6 +152,7 @@ mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
   *op.mutable_remove_prefixes() = request.remove_prefixes();
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   if (request.touch()) op.set_modified_unix_ms(context.wall_unix_ms);
+  op.set_transition(SetsOnlyStorageClass(op));
   command.set_wall_unix_ms(context.wall_unix_ms);
   command.mutable_undo()->set_default_window_ms(context.grace_ms);
   if (request.has_version_id()) command.mutable_version()->set_version_id(request.version_id());
@@ -202,6 +215,7 @@ mlog::Command ToCommand(ShardId shard, const v1::BeginWriteRequest& request, uin
   op.set_expiry_ms(context.draft_expiry_ms);
   op.set_upload_id(request.upload_id());
   op.set_part_number(request.part_number());
+  RequestClass(request.storage_class(), op);
   return command;
 }
 
@@ -248,6 +262,7 @@ mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request,
   binding.set_wanted_replicas(replicas.wanted);
   binding.set_required_replicas(replicas.required);
   binding.set_replica_source(SourceOfRequested(requested));
+  RequestClass(request.binding().storage_class(), binding);
   return command;
 }
 
@@ -315,6 +330,9 @@ mlog::Command ToCommand(ShardId shard, const v1::BeginUploadRequest& request, ui
   op.set_required_replicas(required);
   op.set_expiry_ms(request.keep_ms() == 0 ? kUploadKeepMsDefault : request.keep_ms());
   CopyMetadata(request.metadata(), *op.mutable_metadata());
+  for (const v1::UserMetadata& entry : request.metadata()) {
+    if (entry.name() == kStorageClassEntry) RequestClass(entry.value(), op);
+  }
   op.set_begun_unix_ms(context.wall_unix_ms);
   if (request.has_write_epoch()) command.set_write_epoch(request.write_epoch());
   return command;

@@ -88,4 +88,7 @@ ReplicaCounts ReplicasOf(uint32_t wanted_replicas, const v1::Settings& settings)
 mlog::Command ToCommand(const v1::BatchRequest::Operation& operation, uint32_t shard_count,
                         const v1::Settings& settings, const CommandContext& context);
 
+// Whether the command can be a transition. Part of the log's meaning.
+bool SetsOnlyStorageClass(const mlog::Command::UpdateMetadata& op);
+
 }  // namespace ballast::master

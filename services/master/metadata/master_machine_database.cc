@@ -259,11 +259,22 @@ namespace {
 // See "Adding a command or field" in docs/design/requests.md.
 std::vector<GatedField> GatedFields() {
   return {
-      {"BucketRules.encrypted", 14},           {"BucketRules.fork", 14},
-      {"Command.Commit.part_digests", 14},     {"Snapshots.Snapshot.fork", 14},
-      {"Snapshots.Snapshot.like_id", 14},      {"Snapshots.Snapshot.unix_ms", 14},
-      {"VersionOptions.copies_inherited", 14}, {"VersionOptions.inherits", 14},
+      {"BucketRules.encrypted", 14},
+      {"BucketRules.fork", 14},
+      {"Command.Commit.part_digests", 14},
+      {"Snapshots.Snapshot.fork", 14},
+      {"Snapshots.Snapshot.like_id", 14},
+      {"Snapshots.Snapshot.unix_ms", 14},
+      {"VersionOptions.copies_inherited", 14},
+      {"VersionOptions.inherits", 14},
       {"VersionOptions.removes_whiteout", 14},
+      {"BucketRules.storage_class", 14},
+      {"Command.BeginUpload.storage_class", 14},
+      {"Command.BeginWrite.storage_class", 14},
+      {"Command.ConvertChunk.storage_class", 14},
+      {"Command.Delete.lost", 14},
+      {"Command.FollowDefaultReplicas.storage_class", 14},
+      {"Command.UpdateMetadata.transition", 14},
   };
 }
 

@@ -239,7 +239,7 @@ grpc::ServerUnaryReactor* MasterService::StatObject(Context* context,
       context, checked, [this, request](auto& plan) { PlanReadPrefetch(machine_, *request, plan); },
       [this, request, response] {
         CountLoad(IsReservedKey(request->key()) ? 0 : 1);
-        return ReadInfo(machine_, *request, *response);
+        return ReadInfo(machine_, view_, *request, *response);
       });
 }
 

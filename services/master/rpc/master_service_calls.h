@@ -106,7 +106,7 @@ void MasterService::Propose(mlog::Command command, UnaryAnswer answer, Fill fill
     answer.Finish(allowed);
     return;
   }
-  FollowBucket(view_.policy(), command);
+  FollowBucket(**shard, view_.policy(), command);
   if (absl::Status there = CheckReplicas(machine_, view_, command); !there.ok()) {
     answer.Finish(there);
     return;

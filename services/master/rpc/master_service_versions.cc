@@ -82,6 +82,7 @@ grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
     proposer_.Propose(std::move(command), [this, response, answer = std::move(answer)](
                                               const absl::StatusOr<mlog::Result>& result) mutable {
       if (!result.ok()) return answer.Finish(rpcs_.WithHint(result.status()));
+      if (member_.leader() != nullptr) leader().conversions.OnBucketRulesChanged();
       *response->mutable_shards() = result->shards();
       answer.Finish(ToStatus(*result));
     });

@@ -101,9 +101,10 @@ grpc::ServerUnaryReactor* MasterService::AllocateChunks(Context* context,
              stripes = std::move(stripes)](const mlog::Result& result) mutable -> absl::Status {
               if (result.allocated().count() == 0) return absl::OkStatus();
               PlacementRequest placement =
-                  ToPlacement(*request, result.wanted_replicas(), result.required_replicas());
+                  ToPlacement(*request, {{}, result.wanted_replicas()}, result.required_replicas());
               const Shard* const held = machine_.FindShard(shard);
               if (const Draft* draft = held ? held->drafts().Find(placement.draft) : nullptr) {
+                placement.storage_class = draft->storage_class;
                 placement.wanted_replicas =
                     std::max(placement.required_replicas,
                              ReplicasOfNextChunk(held->drafts(), *draft, view_.policy()).wanted);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/types/cluster/class_map.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/objects/key.h"
@@ -139,6 +140,18 @@ absl::StatusOr<log::Command> CommandOf(const v1::SetServerStateRequest& request)
   return command;
 }
 
+absl::StatusOr<log::Command> CommandOf(const v1::SetServerLabelRequest& request) {
+  if (!IsUuid(request.server_id())) return InvalidArgument("server_id is a UUID");
+  RETURN_IF_ERROR(ValidateDiskLabel(request.label()));
+  RETURN_IF_ERROR(ValidateDiskLabel(request.media()));
+  log::Command command;
+  log::Command::SetLabel& set = *command.mutable_set_label();
+  set.set_server_id(request.server_id());
+  if (request.has_label()) set.set_label(request.label());
+  if (request.has_media()) set.set_media(request.media());
+  return command;
+}
+
 absl::StatusOr<log::Command> CommandOf(const v1::UpdateSettingsRequest& request) {
   log::Command command;
   log::Command::UpdateSettings* update = command.mutable_update_settings();
@@ -164,6 +177,8 @@ absl::StatusOr<log::Command> CommandOf(const v1::UpdateSettingsRequest& request)
   update->set_compression(static_cast<uint32_t>(request.compression()));
   if (request.has_set_protection()) LogProtection(request.set_protection(), *update);
   update->set_remove_protection(request.remove_protection());
+  if (request.has_set_class()) *update->mutable_set_class() = ToLogged(request.set_class());
+  update->set_remove_class(request.remove_class());
   return command;
 }
 
@@ -306,6 +321,8 @@ v1::RegisteredServer ToWire(const log::Server& server) {
   wire.set_server_index(server.server_index());
   wire.set_state(static_cast<v1::ServerState>(server.state()));
   SetFacts(FactsOf(server), wire);
+  wire.set_label(server.label());
+  wire.set_media(server.media());
   return wire;
 }
 
@@ -330,6 +347,7 @@ v1::Settings ToWire(const log::Settings& settings) {
   for (const log::Protection& protection : settings.protections()) {
     *wire.add_protections() = ToWire(protection);
   }
+  for (const log::ClassRule& rule : settings.classes()) *wire.add_classes() = ToWire(rule);
   return wire;
 }
 

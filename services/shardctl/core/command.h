@@ -30,6 +30,7 @@ absl::StatusOr<log::Command> CommandOf(const v1::CancelMoveRequest& request);
 absl::StatusOr<log::Command> CommandOf(const v1::FinishMigrationsRequest& request);
 absl::StatusOr<log::Command> CommandOf(const v1::RegisterChunkServerRequest& request);
 absl::StatusOr<log::Command> CommandOf(const v1::SetServerStateRequest& request);
+absl::StatusOr<log::Command> CommandOf(const v1::SetServerLabelRequest& request);
 absl::StatusOr<log::Command> CommandOf(const v1::UpdateSettingsRequest& request);
 absl::StatusOr<log::Command> CommandOf(const v1::CreatePoolRequest& request);
 absl::StatusOr<log::Command> CommandOf(const v1::DeletePoolRequest& request);

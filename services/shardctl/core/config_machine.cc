@@ -10,6 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/types/cluster/nodes.h"
+#include "common/types/cluster/server_place.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "protos/common.pb.h"
@@ -193,6 +194,9 @@ std::string ConfigMachine::Apply(RaftIndex index, absl::string_view bytes) {
     case Command::kSetState:
       status = ApplySetState(command.set_state());
       break;
+    case Command::kSetLabel:
+      status = ApplySetLabel(command.set_label());
+      break;
     case Command::kUpdateSettings:
       status = ApplyUpdateSettings(command.update_settings());
       break;
@@ -249,6 +253,11 @@ absl::Status ConfigMachine::ApplyRegister(const Command::Register& reg) {
     server.set_server_index(next_server_index_);
     server.set_state(v1::SERVER_STATE_ACTIVE);
     SetFacts(FactsOf(reg), server);
+    for (const auto& [index, earlier] : servers_) {
+      if (!earlier.label().empty() && InSamePlace(ToWire(earlier), ToWire(server))) {
+        server.set_label(earlier.label());
+      }
+    }
     RETURN_IF_ERROR(PutServer(std::move(server)));
     index_of_[reg.server_id()] = next_server_index_++;
     return absl::OkStatus();
@@ -322,6 +331,19 @@ absl::Status ConfigMachine::ApplySetState(const Command::SetState& set) {
     ++registry_version_;
   }
   return absl::OkStatus();
+}
+
+absl::Status ConfigMachine::ApplySetLabel(const Command::SetLabel& set) {
+  const log::Server* const known = FindServer(set.server_id());
+  if (known == nullptr) {
+    return MakeError(v1::REASON_UNKNOWN_SERVER,
+                     absl::StrCat("no server ", set.server_id(), " is registered"));
+  }
+  log::Server server = *known;
+  if (set.has_label()) server.set_label(set.label());
+  if (set.has_media()) server.set_media(set.media());
+  const bool changes = server.label() != known->label() || server.media() != known->media();
+  return changes ? PutServer(std::move(server)) : absl::OkStatus();
 }
 
 absl::Status ConfigMachine::ApplyUpdateSettings(const Command::UpdateSettings& update) {

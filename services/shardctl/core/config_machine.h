@@ -75,6 +75,7 @@ class ConfigMachine final : public StateMachine {
   // Adds the server or replaces the one with its index, if there is room.
   absl::Status PutServer(v1::shardctl_log::Server server);
   absl::Status ApplySetState(const Command::SetState& set);
+  absl::Status ApplySetLabel(const Command::SetLabel& set);
   absl::Status ApplyUpdateSettings(const Command::UpdateSettings& update);
   absl::Status ApplyPutCluster(const v1::shardctl_log::ClusterRecord& record);
 

@@ -5,7 +5,8 @@
 #include "protos/internal/shardctl_log.pb.h"
 #include "protos/protection.pb.h"
 
-// The setting `protections`: one entry for the store, and one for each bucket that differs from it.
+// The setting `protections`: one entry for the store, and one for each bucket that differs from it. Also the
+// setting `classes`.
 namespace ballast::shardctl {
 
 void LogProtection(const v1::Protection& protection,
@@ -15,8 +16,10 @@ void LogProtection(const v1::Protection& protection,
 absl::Status ValidateLoggedMode(const v1::shardctl_log::Command::UpdateSettings& update);
 v1::shardctl_log::Protection ToLogged(const v1::Protection& protection);
 v1::Protection ToWire(const v1::shardctl_log::Protection& protection);
+v1::shardctl_log::ClassRule ToLogged(const v1::ClassRule& rule);
+v1::ClassRule ToWire(const v1::shardctl_log::ClassRule& rule);
 
-// Keeps the entries in order. The store's is added with the first entry and never removed, since
+// Keeps the entries in order. The store's is added with the first entry or class and never removed, since
 // servers take it as the sign that stripes may exist.
 void MergeProtections(const v1::shardctl_log::Command::UpdateSettings& update,
                       v1::shardctl_log::Settings& settings);

@@ -156,6 +156,15 @@ def first_rule(operation, rules, name):
     return lambda t, result: t.call(operation).output[rules][0].get(name)
 
 
+def transitions(value, **siblings):
+    """The transition is stored. erasure/classes_test.py shows what it does."""
+    def probe(t):
+        *_, action, name = t.member.split(".")
+        view = first_rule("GetBucketLifecycleConfiguration", "Rules", action.removesuffix("s") + "s")
+        leaves(value, view, [{**siblings, name: value}], siblings)(t)
+    return probe
+
+
 def checksums(prefix=""):
     return " ".join(f"{prefix}Checksum{algorithm}" for algorithm in ALGORITHMS)
 
@@ -445,13 +454,15 @@ ROWS = [
      expires(len(OBJECTS["k"]), keys=["source"]), refused(-1, [400])),
     (LIFECYCLE, within(f"{RULES}.Filter", "ObjectSizeLessThan And.ObjectSizeLessThan"),
      expires(len(OBJECTS["source"]), keys=["k"]), refused(-1, [400])),
-    (LIFECYCLE, within(RULES, "Transition.Date Transition.Days Transitions.Date Transitions.Days"),
-     refused(siblings={"StorageClass": "GLACIER"})),
-    (LIFECYCLE, within(RULES, "Transition.StorageClass Transitions.StorageClass"), refused(siblings={"Days": 30})),
+    (LIFECYCLE, within(RULES, "Transition.Date Transitions.Date"), transitions(FUTURE, StorageClass="GLACIER")),
+    (LIFECYCLE, within(RULES, "Transition.Days Transitions.Days"), transitions(30, StorageClass="GLACIER"),
+     refused(-1, [400], {"StorageClass": "GLACIER"})),
+    (LIFECYCLE, within(RULES, "Transition.StorageClass Transitions.StorageClass"), transitions("GLACIER", Days=30),
+     refused("STANDARD", [400], {"Days": 30})),
     (LIFECYCLE, f"{RULES}.Expiration.ExpiredObjectDeleteMarker", expires(True, {}, keys=[]), refused(True, [400])),
-    *((LIFECYCLE, within(f"{RULES}.{name}", "NoncurrentDays NewerNoncurrentVersions StorageClass"),
-       refused(siblings={"NoncurrentDays": 30, "StorageClass": "GLACIER"}))
-      for name in ("NoncurrentVersionTransition", "NoncurrentVersionTransitions")),
+    *((LIFECYCLE, f"{RULES}.{name}.{member}", transitions(value, NoncurrentDays=30, StorageClass="GLACIER"))
+      for name in ("NoncurrentVersionTransition", "NoncurrentVersionTransitions")
+      for member, value in (("NoncurrentDays", 3), ("NewerNoncurrentVersions", 3), ("StorageClass", "STANDARD_IA"))),
     (LIFECYCLE, "TransitionDefaultMinimumObjectSize", refused("small", [400]),
      shows("varies_by_storage_class", header("x-amz-transition-default-minimum-object-size"),
            "varies_by_storage_class")),

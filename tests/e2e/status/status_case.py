@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A ballastd on directories or on small file systems, and what `ballast status` says about it."""
 
-import subprocess
-
 from cluster_case import ClusterError, poll_until
 from store_case import BALLASTD, StoreCase
 
@@ -11,17 +9,6 @@ SECONDS = 20
 
 
 class StatusCase(StoreCase):
-
-    def mount(self, name, mib=128):
-        """A directory on a device of its own."""
-        path = self.scratch / name
-        path.mkdir()
-        done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mib}m", "ballast", path],
-                              capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            self.skipTest(f"cannot mount a tmpfs: {done.stderr.strip()}")
-        self.addCleanup(subprocess.run, ["umount", "-l", path], check=True)
-        return path
 
     def serve(self, *arguments):
         """Starts ballastd and returns an S3 client for it."""

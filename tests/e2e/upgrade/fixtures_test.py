@@ -13,6 +13,7 @@ from unittest import mock
 from botocore.exceptions import ClientError
 
 import bundle_records
+import class_records
 import copy_records
 import fork_records
 import held_records
@@ -326,6 +327,9 @@ class FixturesTest(unittest.TestCase):
 
     def test_level14_links(self) -> None:
         link_records.check(self, self.check("level14-links"))
+
+    def test_level14_classes(self) -> None:
+        class_records.check(self, self.check("level14-classes"))
 
     def test_level14_forks(self) -> None:
         fork_records.check(self, self.check("level14-forks"))

@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 
 import bundle_records
+import class_records
 import copy_records
 import fork_records
 import held_records
@@ -367,6 +368,14 @@ def write_forks(store: FixtureStore, writer: Writer) -> None:
     fork_records.write(store, fork_records.NAMES[1])
 
 
+def write_classes(store: FixtureStore, writer: Writer) -> None:
+    start_ballastd(store, writer, flags=("--lifecycle-interval", "1s"))
+    writer.s3_records()
+    class_records.write(store, class_records.NAMES[0])
+    snapshot_by_restore(store)
+    class_records.write(store, class_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
@@ -374,7 +383,7 @@ def main():
              "history": write_history, "copies": write_copies, "rotation": write_rotation,
              "survivors": write_survivors, "records": write_records, "queues": write_queues, "rules": write_rules,
              "bundles": write_bundles, "minio": write_minio, "switches": write_switches, "held": write_held,
-             "origins": write_origins, "links": write_links, "forks": write_forks}
+             "origins": write_origins, "links": write_links, "forks": write_forks, "classes": write_classes}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

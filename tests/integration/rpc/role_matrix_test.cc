@@ -51,7 +51,7 @@ const std::string kNodeAndAdministrator = kClient + R"(
     ListDeleted RestoreDeleted FetchPendingKeys AcknowledgePendingKeys
   Membership: ChangeMembers GetMembers
   ChunkServerControl: SendHeartbeat
-  ShardControl: Join Leave RegisterChunkServer SetServerState UpdateSettings
+  ShardControl: Join Leave RegisterChunkServer SetServerLabel SetServerState UpdateSettings
 )";
 const std::string kNode = kNodeAndAdministrator + R"(
   ChunkServerControl: HeartbeatStream FindStripe

@@ -174,7 +174,7 @@ class ChunkChecker {
   // The same for a chunk that could be in more zones than it is.
   std::string Unspread(const std::map<DiskId, std::string>& zones) const;
   // The same for the protection settings and the places of fragments.
-  std::string Unprotected(const v1::Settings& settings,
+  std::string Unprotected(const v1::Registry& registry,
                           const std::map<DiskId, std::string>& zones) const;
 
   struct Counts {

@@ -386,7 +386,7 @@ void ChunkCluster::AwaitReports() {
   }
 }
 
-void ChunkCluster::Converge() {
+void ChunkCluster::Converge(const std::function<void()>& when_up) {
   Trace("converge");
   moving_ = false;
   network_.Heal();
@@ -439,13 +439,14 @@ void ChunkCluster::Converge() {
   std::string unfinished;
   const absl::Duration end = sim_.SteadyNow().SinceOrigin() + kConvergeLimit;
   while (violation().empty()) {
+    if (when_up != nullptr) when_up();
     RunFor(absl::Seconds(2));
     std::map<DiskId, std::string> zones;
     for (const ServerSlot& slot : servers_) {
       zones[slot.place.disk] = slot.place.zone;
     }
     unfinished = checker_.Unfinished() + checker_.Unspread(zones) +
-                 checker_.Unprotected(shardctl_.registry().settings(), zones);
+                 checker_.Unprotected(shardctl_.registry(), zones);
     for (const auto& [shard, migration] : controllers_.table().migrations()) {
       absl::StrAppend(&unfinished, "\n  on its way: ", migration.ShortDebugString());
     }

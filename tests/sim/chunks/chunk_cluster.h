@@ -51,6 +51,7 @@ class ChunkCluster {
     uint32_t replicas = 3;  // a write requires one fewer
     bool bundles = false;   // with stripes: only small chunks instead, which live longer
     bool links = false;     // clients also copy objects by links; no replica rots
+    bool classes = false;   // with stripes: operators also change storage classes and labels
   };
 
   ChunkCluster(uint64_t seed, const Profile& profile);
@@ -97,6 +98,8 @@ class ChunkCluster {
   SimChunkServer* server(size_t number) { return servers_[number].process.get(); }
   MemFileSystem& disk(size_t number) { return *servers_[number].fs; }
   DiskId disk_id(size_t number) const { return servers_[number].place.disk; }
+  const std::string& server_id(size_t number) const { return servers_[number].server_id; }
+  const std::string& zone(size_t number) const { return servers_[number].place.zone; }
   // A new, empty server.
   size_t AddServer() { return AddServerIn(servers_.size() % profile_.zones); }
   size_t AddServerIn(size_t zone);
@@ -146,8 +149,8 @@ class ChunkCluster {
   // Of a young cluster: waits until the leader knows from all servers what they hold.
   void AwaitReports();
   // Ends all faults and clients, restarts what is down, and waits until the world is as it should
-  // be; then reads everything.
-  void Converge();
+  // be; then reads everything. `when_up` is called while it waits.
+  void Converge(const std::function<void()>& when_up = nullptr);
 
   const std::string& violation() const { return checker_.violation(); }
   uint32_t trace_hash() const { return trace_; }

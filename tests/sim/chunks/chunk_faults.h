@@ -89,5 +89,12 @@ class ChunkFaults {
 
 // An operator sets the protection of the store or of a client's bucket, or removes the latter.
 void ChangeProtectionAtRandom(ChunkCluster& cluster);
+// Likewise the disks and the protection of a storage class, or the label of a disk.
+void ChangeClassAtRandom(ChunkCluster& cluster);
+void RelabelAtRandom(ChunkCluster& cluster);
+// Each zone gets one SSD.
+void LabelEvenly(ChunkCluster& cluster);
+// For SimClient::SetAmend. A commit mostly names another class than its write began with, as after a transition.
+void NameClassAtRandom(Rng& rng, MasterRequest& request);
 
 }  // namespace ballast::testing

@@ -31,11 +31,12 @@ void ForEachLoggedStripe(const CommittedLogs& log, const Fn& fn) {
 }
 
 // Empty if the object is stored as the policy says.
-std::string PolicyBreach(const master::ProtectionPolicy& policy, const master::Shard& shard,
-                         const master::ObjectRecord& object) {
-  master::ReplicaRule rule{object.replica_source(), object.wanted_replicas()};
+std::string PolicyBreach(const master::ProtectionPolicy& policy, const v1::Registry& registry,
+                         const master::Shard& shard, const master::ObjectRecord& object) {
+  const StorageClass of = policy.ClassFor(shard, object);
+  master::ReplicaRule rule{object.replica_source(), object.wanted_replicas(), of};
   if (rule.source != master::mlog::REPLICA_SOURCE_EXPLICIT) {
-    rule.wanted = policy.BucketReplicas(object.key()).value_or(policy.default_replicas());
+    rule.wanted = policy.OwnReplicas(object.key(), of).value_or(policy.default_replicas());
   }
   std::string out;
   const auto check = [&](uint64_t sequence, const master::ChunkRecord& chunk) {
@@ -51,6 +52,14 @@ std::string PolicyBreach(const master::ProtectionPolicy& policy, const master::S
       }
     }
     const uint32_t replicas = shard.chunks().Get(layout.first)->wanted_replicas();
+    for (uint64_t piece = layout.first; piece < layout.end(); ++piece) {
+      for (const ServerIndex index : shard.chunks().Get(piece)->LoggedServers()) {
+        const std::string& label = registry.servers(static_cast<int>(index.value()) - 1).label();
+        if (policy.classes().IsHome(of, policy.classes().TierOfLabel(label))) continue;
+        absl::StrAppend(&out, "\n  ", object.key(), " of ", StorageClassName(of), " has ",
+                        ChunkHandle(shard.id(), piece).ToString(), " on server ", index.value());
+      }
+    }
     if (layout.profile != profile || replicas != (profile.coded() ? 1 : rule.wanted)) {
       absl::StrAppend(&out, "\n  chunk ", ChunkHandle(shard.id(), sequence).ToString(), " of ",
                       object.key(), " is ", replicas, " x ", layout.profile.ToString(),
@@ -240,27 +249,39 @@ std::vector<std::vector<ChunkHandle>> ChunkChecker::LoggedStripes() const {
 
 // --- the end ------------------------------------------------------------------------------------
 
-std::string ChunkChecker::Unprotected(const v1::Settings& settings,
+std::string ChunkChecker::Unprotected(const v1::Registry& registry,
                                       const std::map<DiskId, std::string>& zones) const {
+  const v1::Settings& settings = registry.settings();
   if (settings.protections().empty()) return "";
   std::map<std::string, std::vector<DiskId>> by_zone;
   for (const auto& [id, zone] : zones) {
     if (!disks_[id]->lost) by_zone[zone].push_back(id);
   }
+  const ClassMap classes(registry);
   FailureDomains domains;
+  std::map<Tier, FailureDomains> of_tiers;
   std::vector<uint32_t> disk_counts;
   for (const auto& [zone, ids] : by_zone) {
+    std::map<Tier, std::vector<uint64_t>> in_zone;
+    for (const DiskId id : ids) {
+      const auto server = std::ranges::find(registry.servers(), disks_[id]->server.value(),
+                                            &v1::RegisteredServer::server_index);
+      const Tier tier =
+          server == registry.servers().end() ? 0 : classes.TierOfLabel(server->label());
+      if (tier != 0) in_zone[tier].push_back(disks_[id]->capacity_bytes);
+    }
+    for (const auto& [tier, capacities] : in_zone) of_tiers[tier].push_back(capacities);
     domains.emplace_back(ids.size(), disks_[ids.front()]->capacity_bytes);
     disk_counts.push_back(static_cast<uint32_t>(ids.size()));
   }
-  const master::ProtectionPolicy policy(settings, domains);
+  const master::ProtectionPolicy policy(settings, domains, 0, classes, of_tiers);
   std::string out;
   log_.ForEachShard([&](const master::Shard& shard) {
     for (const auto& [first, end] : shard.reserved()) {
       absl::StrAppend(&out, "\n  reserved: ", ChunkHandle(shard.id(), first).ToString());
     }
     shard.objects().Scan("", "", [&](const master::ObjectRecord& object) {
-      out += PolicyBreach(policy, shard, object);
+      out += PolicyBreach(policy, registry, shard, object);
       return true;
     });
   });

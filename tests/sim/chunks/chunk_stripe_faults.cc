@@ -48,6 +48,10 @@ void ChunkFaults::StartStripeFaults() {
 void ChunkFaults::NextStripeFault() {
   Later(absl::Milliseconds(cluster_.rng().Between(500, 5000)), [this] {
     if (!active_) return;
+    if (cluster_.profile().classes && cluster_.rng().OneIn(3)) {
+      (cluster_.rng().OneIn(2) ? ChangeClassAtRandom : RelabelAtRandom)(cluster_);
+      Did("class or label changed");
+    }
     const uint64_t dice = cluster_.rng().Below(10);
     if (dice < (cluster_.profile().bundles ? 1u : 3u)) {
       ChangeProtectionAtRandom(cluster_);

@@ -63,6 +63,21 @@ void SimShardctl::SetProtection(v1::Protection protection) {
   registry_.set_version(registry_.version() + 1);
 }
 
+void SimShardctl::SetClass(const v1::ClassRule& rule) {
+  auto& classes = *registry_.mutable_settings()->mutable_classes();
+  const auto old = std::ranges::find(classes, rule.name(), &v1::ClassRule::name);
+  *(old == classes.end() ? classes.Add() : &*old) = rule;
+  registry_.set_version(registry_.version() + 1);
+}
+
+void SimShardctl::SetLabel(const std::string& server_id, const std::string& label) {
+  for (v1::RegisteredServer& server : *registry_.mutable_servers()) {
+    if (server.server_id() != server_id || server.label() == label) continue;
+    server.set_label(label);
+    registry_.set_version(registry_.version() + 1);
+  }
+}
+
 void SimShardctl::RemoveProtection(const std::string& bucket) {
   auto& protections = *registry_.mutable_settings()->mutable_protections();
   protections.erase(std::remove_if(protections.begin(), protections.end(),

@@ -40,6 +40,8 @@ class SimShardctl {
   // The store's `failures` set default_replicas.
   void SetProtection(v1::Protection protection);
   void RemoveProtection(const std::string& bucket);
+  void SetClass(const v1::ClassRule& rule);
+  void SetLabel(const std::string& server_id, const std::string& label);
 
  private:
   const NetNode node_;

@@ -219,7 +219,10 @@ void SimMaster::Allocate(const v1::AllocateChunksRequest& request, MasterReply r
   Mutate(std::move(command), std::move(reply),
          [this, shard, request, stripes](MasterAnswer& answer) -> absl::Status {
            master::PlacementRequest placement = master::ToPlacement(
-               request, answer.result.wanted_replicas(), answer.result.required_replicas());
+               request, {{}, answer.result.wanted_replicas()}, answer.result.required_replicas());
+           if (const auto* draft = machine_.FindShard(shard)->drafts().Find(placement.draft)) {
+             placement.storage_class = draft->storage_class;
+           }
            placement.is_fallback = !stripes.stripes.empty();
            auto placements = member_.PlaceChunks(placement);
            if (!placements.ok()) {
@@ -266,7 +269,9 @@ void SimMaster::HandleNow(const MasterRequest& request, MasterReply reply) {
         master::ReplicasOf(upload->wanted_replicas(), member_.directory().settings());
     Command command = master::ToCommand(machine_.ShardOf(upload->key()), *upload, replicas.wanted,
                                         replicas.required, ContextNow());
-    master::FollowBucket(member_.policy(), command);
+    if (const auto shard = machine_.Serving(ShardId(command.shard())); shard.ok()) {
+      master::FollowBucket(**shard, member_.policy(), command);
+    }
     Mutate(std::move(command), std::move(reply));
   } else if (const auto* finish = std::get_if<v1::FinishPartRequest>(&request.body)) {
     Mutate(master::ToCommand(master::ShardOfId(finish->draft_id()), *finish, ContextNow()),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Erasure-coded chunks in the simulated cluster.
 #include <algorithm>
+#include <functional>
 #include <iostream>
 #include <map>
 #include <string>
@@ -157,6 +158,39 @@ TEST_F(StripeSimTest, KeepsItsPromisesWithLinkedCopies) {
   ASSERT_NO_FATAL_FAILURE(
       RunSeeds(first, last, /*real_logs=*/false, 1, /*bundles=*/false, total, /*links=*/true));
   EXPECT_GT(total["links"], 0u);
+}
+
+TEST_F(StripeSimTest, KeepsItsPromisesWhileClassesAndLabelsChange) {
+  const auto [first, last] = StripeSeeds(Scaled(2, 8));
+  for (uint64_t seed = first; seed <= last; ++seed) {
+    ChunkCluster::Profile profile = CodedProfile(/*servers=*/9, /*zones=*/3);
+    profile.capacity_bytes = MiB(64);
+    profile.groups = seed % 3 == 0 ? 2 : 1;
+    profile.bundles = profile.packs = seed % 2 == 0;
+    profile.surplus_hold_intervals = 4;
+    profile.classes = true;
+    ChunkCluster cluster(seed, profile);
+    cluster.AwaitReports();
+    LabelEvenly(cluster);
+    ChangeProtectionAtRandom(cluster);
+    for (int i = 0; i < 6; ++i) ChangeClassAtRandom(cluster);
+    for (size_t i = 0; i < profile.clients; ++i) {
+      cluster.client(i).FollowPolicyOnly();
+      cluster.client(i).SetAmend(std::bind_front(NameClassAtRandom, std::ref(cluster.rng())));
+    }
+    cluster.StartClients();
+    cluster.RunFor(absl::Seconds(10));
+    ChunkFaults faults(cluster, /*harsh=*/seed % 4 < 2);
+    faults.Start();
+    cluster.RunFor(absl::Seconds(50));
+    faults.Stop();
+    for (size_t i = 0, count = cluster.server_count(); i < count; ++i) {
+      if (cluster.Lost(i)) cluster.AddServerIn(i % profile.zones);
+    }
+    cluster.Converge(/*when_up=*/[&cluster] { LabelEvenly(cluster); });
+    ASSERT_EQ(cluster.violation(), "") << Again(seed);
+    EXPECT_GT(cluster.puts(), 0u);
+  }
 }
 
 TEST_F(StripeSimTest, KeepsItsPromisesUnderFaults) {

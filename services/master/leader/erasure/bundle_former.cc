@@ -53,10 +53,13 @@ absl::Status BundleFormer::Place(Attempt& attempt) {
   attempt.parity_bytes =
       BundleParityBytes(group.profile.data, attempt.bundle.pieces(0).length_bytes());
 
-  const StripesToPlace wish{1, group.profile.fragments(),
-                            leader_.conversions.policy().FragmentsPerDomain(group.profile),
-                            attempt.parity_bytes};
-  std::vector<PlacementCandidate> disks = fleet.Candidates({});
+  const StripesToPlace wish{
+      1, group.profile.fragments(),
+      leader_.conversions.policy().FragmentsPerDomain(group.profile, group.storage_class),
+      attempt.parity_bytes};
+  const std::vector<PlacementCandidate> candidates = fleet.StripeCandidates(
+      {{}, group.wanted_replicas, group.storage_class}, wish.fragments, attempt.parity_bytes, {});
+  std::vector<PlacementCandidate> disks = candidates;
   for (PlacementCandidate& disk : disks) {
     uint64_t room = fleet.AvailableBytes(disk.server);
     // Compaction leaves crowded disks the same free space, however much live data each has.
@@ -65,12 +68,11 @@ absl::Status BundleFormer::Place(Attempt& attempt) {
   }
   attempt.servers = PlaceBundle(fleet.copysets(), disks, holders, wish, leader_.rng());
   if (attempt.servers.empty()) {  // with the space that servers keep from clients
-    attempt.servers =
-        PlaceBundle(fleet.copysets(), fleet.Candidates({}), holders, wish, leader_.rng());
+    attempt.servers = PlaceBundle(fleet.copysets(), candidates, holders, wish, leader_.rng());
   }
   if (attempt.servers.empty()) {
-    return MakeError(v1::REASON_NO_SPACE,
-                     leader_.conversions.policy().DescribePlacement(group.profile));
+    return MakeError(v1::REASON_NO_SPACE, leader_.conversions.policy().DescribePlacement(
+                                              group.profile, group.storage_class));
   }
   for (size_t i = 0; i < attempt.servers.size(); ++i) {
     const ServerIndex server = attempt.servers[i];

@@ -426,8 +426,10 @@ bool ReplicasAreSpread(const ClusterView& view, const ChunkStatus& member, uint3
   }
   const ErasureProfile profile = member.stripe->layout.profile;
   const uint32_t survived =
-      profile.parity / std::max(view.FragmentsPerDomain(profile.fragments()), 1u);
-  return own.size() >= std::min<size_t>(all.size(), std::min(replicas, survived + 1));
+      profile.parity /
+      std::max(view.FragmentsPerDomain(profile.fragments(), member.storage_class), 1u);
+  return own.size() >= std::min<size_t>({all.size(), view.HomeZones(member.storage_class), replicas,
+                                         survived + 1});
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include "services/master/leader/erasure/conversion_loop.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -11,6 +12,8 @@
 #include "common/base/status_macros.h"
 #include "common/types/cluster/server_place.h"
 #include "common/types/error.h"
+#include "common/types/objects/buckets.h"
+#include "common/types/objects/key.h"
 #include "services/master/fleet/copyset_placement.h"
 #include "services/master/leader/erasure/stripe_scrub.h"
 #include "services/master/leader/leader.h"
@@ -89,6 +92,15 @@ void ConversionLoop::OnObjectChanged(ShardId shard, absl::string_view key, Gener
 
 void ConversionLoop::OnShardReplaced(ShardId shard) {
   if (policy().enabled()) planner_.Scan(shard);
+}
+
+void ConversionLoop::OnBucketRulesChanged() {
+  if (!policy().classes().has_expendable()) return;
+  for (const ShardId shard : leader_.catalog().owned_shards()) planner_.Scan(shard);
+}
+
+void ConversionLoop::Reexamine(const std::optional<NotedObject>& object) {
+  if (object.has_value()) planner_.NoteObject(object->shard, object->key, object->generation);
 }
 
 void ConversionLoop::OnCommandResult(ServerIndex server, uint64_t command_id,
@@ -181,7 +193,9 @@ void ConversionLoop::BeginRecodes() {
     ++it;
     if (attempts_.contains(chunk) || failing_.IsPaused(chunk, leader_.Now())) continue;
     recode_at_ = leader_.Now() + leader_.fleet.liveness.limits().interval;
-    auto task = Plan({chunk, record->stripe()->profile, record->wanted_replicas()}, *record);
+    auto task =
+        Plan({chunk, record->stripe()->profile, record->wanted_replicas(), record->storage_class()},
+             *record);
     if (!task.ok()) continue;
     task->urgent = true;
     Begin(*std::move(task));
@@ -195,11 +209,13 @@ void ConversionLoop::BeginSome() {
     queue_.pop_front();
     const std::optional<ChunkRecord> record = FindRecord(chunk.handle);
     if (!record.has_value() || record->wanted_replicas() != chunk.wanted_replicas ||
-        record->stripe().value_or(StripeLayout()).profile == chunk.profile) {
+        chunk.IsMetBy(*record)) {
+      Reexamine(chunk.awaited_by);
       continue;
     }
     if (const auto running = attempts_.find(chunk.handle); running != attempts_.end()) {
       if (running->second.profile != chunk.profile) to_retry_.insert(chunk.handle.shard());
+      if (chunk.awaited_by.has_value()) running->second.awaited_by = chunk.awaited_by;
       continue;
     }
     if (failing_.IsPaused(chunk.handle, leader_.Now())) {
@@ -208,7 +224,7 @@ void ConversionLoop::BeginSome() {
     }
     absl::StatusOr<ConversionTask> task = Plan(chunk, *record);
     if (task.ok()) {
-      Begin(*std::move(task));
+      Begin(*std::move(task), chunk.awaited_by);
       continue;
     }
     last_error_ = std::string(task.status().message());
@@ -217,10 +233,25 @@ void ConversionLoop::BeginSome() {
     // Others of this profile would fare no better, and must not keep the rest waiting.
     blocked_ = true;
     std::erase_if(queue_, [&](const MisstoredChunk& other) {
-      if (other.profile == chunk.profile) to_retry_.insert(other.handle.shard());
-      return other.profile == chunk.profile;
+      const bool alike =
+          other.profile == chunk.profile && other.storage_class == chunk.storage_class;
+      if (alike) to_retry_.insert(other.handle.shard());
+      return alike;
     });
   }
+}
+
+// A chunk that enters a class waits for space there. Others may spill.
+std::vector<PlacementCandidate> ConversionLoop::CandidatesFor(const ConversionTask& task,
+                                                              uint32_t count) {
+  const uint64_t bytes = task.geometry().piece_bytes();
+  if (task.new_class.has_value() && !task.urgent) {
+    return leader_.fleet.HomeCandidates(*task.new_class, bytes, {});
+  }
+  const ReplicaRule rule{{},
+                         task.urgent ? count : task.facts.wanted_replicas,
+                         task.new_class.value_or(task.facts.storage_class)};
+  return leader_.fleet.StripeCandidates(rule, count, bytes, {});
 }
 
 absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
@@ -236,35 +267,38 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
   ConversionTask task{chunk.handle, record.facts(),
                       old.first,    chunk.profile,
                       {},           readable < old.profile.fragments()};
+  if (chunk.storage_class != record.storage_class()) task.new_class = chunk.storage_class;
 
-  std::vector<PlacementCandidate> candidates = fleet.Candidates({});
   const uint32_t replicas = std::clamp(policy().disks(), 1u, chunk.wanted_replicas);
-  if (!task.urgent &&
-      DiskBytesPerByte(task.profile, replicas) > DiskBytesPerByte(old.profile, replicas)) {
+  const uint32_t count = task.profile.coded() ? task.profile.fragments() : replicas;
+  std::vector<PlacementCandidate> candidates = CandidatesFor(task, count);
+  if (!task.urgent && (task.new_class.has_value() || DiskBytesPerByte(task.profile, replicas) >
+                                                         DiskBytesPerByte(old.profile, replicas))) {
     for (PlacementCandidate& disk : candidates) {
       disk.free_bytes -= std::min(disk.free_bytes, disk.capacity_bytes / kKeptFreeOneIn);
     }
   }
   const uint64_t bytes = task.geometry().piece_bytes();
-  const uint32_t count = task.profile.coded() ? task.profile.fragments() : replicas;
   leader_.safety.UseDomainsAsZones(candidates);
   const Chains placed =
       task.profile.coded()
-          ? PlaceStripesIn(fleet.copysets(), candidates,
-                           {1, count, policy().FragmentsPerDomain(task.profile), bytes},
-                           leader_.rng())
+          ? PlaceStripesIn(
+                fleet.copysets(), candidates,
+                {1, count, policy().FragmentsPerDomain(task.profile, chunk.storage_class), bytes},
+                leader_.rng())
           : PlaceChunksIn(fleet.copysets(), candidates, fleet.Census(),
                           {1, count, count, task.facts.length_bytes}, leader_.rng())
                 .value_or(Chains());
   if (placed.empty()) {
     return MakeError(v1::REASON_NO_SPACE,
                      task.profile.coded()
-                         ? policy().DescribePlacement(task.profile)
+                         ? policy().DescribePlacement(task.profile, chunk.storage_class)
                          : absl::StrCat("it takes ", count, " working disks with free space"));
   }
   task.servers = placed.front();
   if (!task.profile.coded() &&
-      !leader_.safety.MaySeal({DraftId(), count, count, bytes}, task.servers, leader_.Now())) {
+      !leader_.safety.MaySeal({DraftId(), count, count, bytes, chunk.storage_class}, task.servers,
+                              leader_.Now())) {
     return absl::UnavailableError("the copies would be on too few machines");
   }
   for (const ServerIndex server : task.servers) fleet.Promise(server, bytes, leader_.Now());
@@ -273,11 +307,12 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
 
 // --- one attempt ---------------------------------------------------------------------------------
 
-void ConversionLoop::Begin(ConversionTask task) {
+void ConversionLoop::Begin(ConversionTask task, std::optional<NotedObject> awaited_by) {
   mlog::Command command;
   command.set_shard(task.chunk.shard().value());
   command.mutable_reserve_handles()->set_count(task.handle_count());
-  attempts_[task.chunk] = {std::nullopt, /*logging=*/false, policy_changes_, task.profile};
+  attempts_[task.chunk] = {std::nullopt, /*logging=*/false, policy_changes_, task.profile,
+                           std::move(awaited_by)};
   leader_.proposer().Propose(
       std::move(command),
       life_.Guard([this, task = std::move(task)](const absl::StatusOr<mlog::Result>& result) {
@@ -324,8 +359,10 @@ uint64_t ConversionLoop::Send(const Conversion& conversion, const Conversion::Or
     return leader_.commands.Label(order.server, order.handle,
                                   LabelOf(task.chunk, NewStripe(conversion, leader_.fleet)));
   }
-  const v1::TrafficClass traffic =
-      task.urgent ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE;
+  // A transition reads a few SSDs several times, so their rate of rebalancing would starve it.
+  const v1::TrafficClass traffic = task.urgent || task.new_class.has_value()
+                                       ? v1::TRAFFIC_CLASS_REPAIR
+                                       : v1::TRAFFIC_CLASS_REBALANCE;
   v1::Command::Replicate replicate;
   if (order.kind == Kind::kDecode) {
     replicate = ParityCheck(NewStripe(conversion, leader_.fleet), traffic);
@@ -339,6 +376,7 @@ uint64_t ConversionLoop::Send(const Conversion& conversion, const Conversion::Or
     derivation.set_index(order.index);
     derivation.set_is_new(task.profile.coded());
   }
+  replicate.set_deferrable(traffic == v1::TRAFFIC_CLASS_REPAIR && !task.urgent);
   replicate.set_total_share_ppm(
       static_cast<uint32_t>(1'000'000 / (AttemptsMax() * task.servers.size())));
   return leader_.commands.Replicate(order.server, order.handle, std::move(replicate));
@@ -352,6 +390,7 @@ void ConversionLoop::End(ChunkHandle chunk, const absl::Status& status) {
     totals_.set_bytes_converted(totals_.bytes_converted() + task.facts.length_bytes);
     last_error_.clear();
     failing_.OnSuccess(chunk);
+    Reexamine(ended.mapped().awaited_by);
     if (ended.mapped().policy_changes != policy_changes_) to_retry_.insert(chunk.shard());
     LogInfo("master.chunk_converted",
             {{"chunk", chunk.ToString()}, {"profile", task.profile.ToString()}});
@@ -398,8 +437,35 @@ void ConversionLoop::ReleaseAbandoned() {
 
 // --- for people ----------------------------------------------------------------------------------
 
+void ConversionLoop::DescribeClasses(v1::ProtectionState& state) const {
+  std::array<uint64_t, kStorageClasses> stored = {};
+  for (const ShardId id : leader_.catalog().owned_shards()) {
+    const Shard& shard = *leader_.machine().FindShard(id);
+    for (const ObjectTable* const table : {&shard.objects(), &shard.versions().records()}) {
+      stored[0] +=
+          table->counts().bucketed.bytes - table->UsageOf(BucketOfKey(kReservedPrefix)).bytes;
+      for (const auto& [part, bytes] : table->counts().class_bytes) {
+        stored[0] -= bytes;
+        stored[ClassNumber(part.second)] += bytes;
+      }
+    }
+  }
+  const auto& displaced = leader_.repair.queue().counts().displaced_bytes;
+  for (uint32_t number = 0; number < kStorageClasses; ++number) {
+    const StorageClass of = StorageClassNumbered(number);
+    if (!policy().classes().defines(of)) continue;
+    v1::ProtectionState::Class& one = *state.add_classes();
+    one.set_name(std::string(StorageClassName(of)));
+    policy().ProfileOfBucket("", of).CopyTo(one);
+    one.set_stored_bytes(stored[number]);
+    one.set_misplaced_bytes(displaced[number]);
+    one.set_lost_objects(leader_.expendable.deleted(of));
+  }
+}
+
 v1::ProtectionState ConversionLoop::State() const {
   v1::ProtectionState state = totals_;
+  DescribeClasses(state);
   state.set_registry_version(leader_.fleet.directory().registry().version());
   for (const v1::Protection& protection : leader_.fleet.directory().settings().protections()) {
     v1::ProtectionState::Profile& profile = *state.add_profiles();
@@ -452,7 +518,7 @@ v1::ProtectionState ConversionLoop::State() const {
 PolicyTracker::Topology PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
   const ClusterView& view = fleet.Servers();
   const absl::Duration outage_max = fleet.liveness.limits().window() * kOutageWindows;
-  FailureDomains domains(view.size());
+  std::map<Tier, FailureDomains> by_tier = {{0, FailureDomains(view.size())}};
   std::set<std::pair<uint32_t, absl::string_view>> machines;  // domain, host
   const bool drains =
       absl::c_any_of(view.servers(), [](const ServerView& s) { return s.draining; });
@@ -470,17 +536,23 @@ PolicyTracker::Topology PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
     if (!dead) disk.last_seen = now;
     if (server.live && server.capacity_bytes > 0) disk.capacity_bytes = server.capacity_bytes;
     if (server.draining || now - disk.last_seen > outage_max) continue;
-    domains[view.DomainAt(i)].push_back(disk.capacity_bytes);
+    for (const Tier tier : std::set<Tier>{0, server.tier}) {
+      by_tier[tier].resize(view.size());
+      by_tier[tier][view.DomainAt(i)].push_back(disk.capacity_bytes);
+    }
     machines.emplace(view.DomainAt(i), HostOfAddress(directory.Find(server.server)->address()));
     capacity_sum += static_cast<double>(disk.capacity_bytes);
     reported += disk.capacity_bytes > 0 ? 1 : 0;
     // A drain may need a shorter profile, and does not wait for a dead disk.
     provisional_ |= disk.capacity_bytes == 0 && !(dead && drains);
   }
-  std::erase_if(domains, [](const auto& disks) { return disks.empty(); });
   const uint64_t mean = reported == 0 ? 1 : static_cast<uint64_t>(capacity_sum / reported);
-  for (auto& disks : domains) std::replace(disks.begin(), disks.end(), uint64_t{0}, mean);
-  return {std::move(domains), machines.size()};
+  for (auto& [tier, domains] : by_tier) {
+    std::erase_if(domains, [](const auto& disks) { return disks.empty(); });
+    for (auto& disks : domains) std::replace(disks.begin(), disks.end(), uint64_t{0}, mean);
+  }
+  FailureDomains all = std::move(by_tier.extract(0).mapped());
+  return {std::move(all), machines.size(), std::move(by_tier)};
 }
 
 bool PolicyTracker::Update(Fleet& fleet, SteadyTime now) {
@@ -493,7 +565,8 @@ bool PolicyTracker::Update(Fleet& fleet, SteadyTime now) {
   topology_ = std::move(topology);
   registry_version_ = directory.registry().version();
   const ProtectionPolicy before =
-      std::exchange(policy_, {directory.settings(), topology_.domains, topology_.machines});
+      std::exchange(policy_, {directory.settings(), topology_.domains, topology_.machines,
+                              directory.classes(), topology_.of_tiers});
   return policy_ != before;
 }
 

@@ -46,6 +46,7 @@ class PolicyTracker {
   struct Topology {
     FailureDomains domains;
     size_t machines = 0;
+    std::map<Tier, FailureDomains> of_tiers;
 
     friend bool operator==(const Topology&, const Topology&) = default;
   };
@@ -76,6 +77,8 @@ class ConversionLoop {
 
   void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation);
   void OnShardReplaced(ShardId shard);
+  // Whether a bucket's objects may be expendable depends on its rules.
+  void OnBucketRulesChanged();
   void OnCommandResult(ServerIndex server, uint64_t command_id, const absl::Status& status);
   void OnSessionEnded(ServerIndex server);
   void OnReport();
@@ -95,6 +98,7 @@ class ConversionLoop {
     bool logging = false;                  // the attempt ends with the outcome of a proposal
     uint64_t policy_changes = 0;           // when it began
     ErasureProfile profile;
+    std::optional<NotedObject> awaited_by = std::nullopt;
   };
 
   void Step();
@@ -102,7 +106,9 @@ class ConversionLoop {
   void BeginRecodes();
   void BeginSome();
   absl::StatusOr<ConversionTask> Plan(const MisstoredChunk& chunk, const ChunkRecord& record);
-  void Begin(ConversionTask task);
+  void Begin(ConversionTask task, std::optional<NotedObject> awaited_by = std::nullopt);
+  void Reexamine(const std::optional<NotedObject>& object);
+  std::vector<PlacementCandidate> CandidatesFor(const ConversionTask& task, uint32_t count);
   void Advance(ChunkHandle chunk, Attempt& attempt);
   uint64_t Send(const Conversion& conversion, const Conversion::Order& order);
   void End(ChunkHandle chunk, const absl::Status& status);
@@ -110,6 +116,7 @@ class ConversionLoop {
   // None if the chunk is gone, or its shard is not maintained here.
   std::optional<ChunkRecord> FindRecord(ChunkHandle chunk) const;
   size_t AttemptsMax() const;
+  void DescribeClasses(v1::ProtectionState& state) const;
 
   Leader& leader_;
   PolicyTracker tracker_;

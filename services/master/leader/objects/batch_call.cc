@@ -143,7 +143,8 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
       }
       const absl::Status status =
           operation.has_stat_object()
-              ? ReadInfo(*tools_.machine, operation.stat_object(), *outcome.mutable_stat_object())
+              ? ReadInfo(*tools_.machine, *tools_.view, operation.stat_object(),
+                         *outcome.mutable_stat_object())
               : ReadObject(*tools_.machine, *tools_.view, operation.get_object(),
                            *outcome.mutable_get_object());
       if (!status.ok()) outcome.clear_reply();
@@ -194,7 +195,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
       if (request_.operations(i).has_begin_write() && (!Place(i) || BeginWithSpare(spares, i))) {
         continue;
       }
-      FollowBucket(tools_.view->policy(), commands_[i]);
+      FollowBucket(**shard, tools_.view->policy(), commands_[i]);
       if (absl::Status there = CheckReplicas(*tools_.machine, *tools_.view, commands_[i]);
           !there.ok()) {
         SetStatus(there, *response_.mutable_outcomes(i));
@@ -317,7 +318,8 @@ absl::InlinedVector<ServerIndex, kFragmentsMax> ToServers(const Indexes& indexes
 }
 
 // A stripe is sealed whole or not at all.
-absl::Status CheckStripeServers(const PlacementView& view, mlog::SealedStripe& stripe) {
+absl::Status CheckStripeServers(const PlacementView& view, StorageClass of,
+                                mlog::SealedStripe& stripe) {
   bool unheard = false;
   for (const uint32_t index : stripe.server_indexes()) {
     const Standing standing = view.StandingOf(ServerIndex(index));
@@ -328,7 +330,7 @@ absl::Status CheckStripeServers(const PlacementView& view, mlog::SealedStripe& s
     unheard |= standing == Standing::kUnheard;
   }
   if (unheard) return Unheard();
-  if (!view.MaySealStripe(ToServers(stripe.server_indexes()))) stripe.clear_server_indexes();
+  if (!view.MaySealStripe(ToServers(stripe.server_indexes()), of)) stripe.clear_server_indexes();
   return absl::OkStatus();
 }
 
@@ -356,7 +358,7 @@ absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
     const bool sealed = shard.chunks().GetChunk(ChunkHandle(chunk.handle()).sequence()).has_value();
     if (chunk.has_stripe()) {
       if (sealed) continue;
-      RETURN_IF_ERROR(CheckStripeServers(view, *chunk.mutable_stripe()));
+      RETURN_IF_ERROR(CheckStripeServers(view, replicas.storage_class, *chunk.mutable_stripe()));
       if (!HasEnoughParity(chunk.stripe(), view.policy(), draft->key, replicas)) {
         chunk.mutable_stripe()->clear_server_indexes();
       }
@@ -379,7 +381,7 @@ absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
       left.clear();
     }
     const ChunkWrite write{draft->id, replicas.wanted, draft->required_replicas,
-                           chunk.length_bytes()};
+                           chunk.length_bytes(), replicas.storage_class};
     if (!view.MaySeal(write, ToServers(left))) left.clear();
     chunk.mutable_server_indexes()->Assign(left.begin(), left.end());
   }

@@ -116,10 +116,16 @@ absl::AnyInvocable<absl::Status()> PlanPage(PageReader read, const Request& requ
 }
 
 template <typename Request>
-absl::StatusOr<FoundVersion> FindRequested(const MasterMachine& machine, const Request& request) {
+absl::StatusOr<FoundVersion> FindRequested(const MasterMachine& machine, const PlacementView& view,
+                                           const Request& request) {
   const std::optional<uint64_t> version_id =
       request.has_version_id() ? std::optional(request.version_id()) : std::nullopt;
-  if (!request.has_as_of()) return FindOwnOrInherited(machine, request.key(), version_id);
+  if (!request.has_as_of()) {
+    ASSIGN_OR_RETURN(FoundVersion found, FindOwnOrInherited(machine, request.key(), version_id));
+    if (!view.DeleteIfLost(*found.record)) return found;
+    return MakeError(v1::REASON_OBJECT_NOT_FOUND,
+                     "the object was expendable, and its disk is gone");
+  }
   ASSIGN_OR_RETURN(const auto* record,
                    FindAsOf(machine, request.key(), version_id, request.as_of()));
   return FoundVersion{record};
@@ -190,9 +196,9 @@ absl::AnyInvocable<absl::Status()> PlanListOfFork(const MasterMachine& machine,
   };
 }
 
-absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest& request,
-                      v1::StatObjectResponse& response) {
-  ASSIGN_OR_RETURN(const FoundVersion found, FindRequested(machine, request));
+absl::Status ReadInfo(const MasterMachine& machine, const PlacementView& view,
+                      const v1::StatObjectRequest& request, v1::StatObjectResponse& response) {
+  ASSIGN_OR_RETURN(const FoundVersion found, FindRequested(machine, view, request));
   Describe(machine, request.key(), found, *response.mutable_object());
   if (request.has_part_index()) {
     const mlog::EntryNotes notes = NotesOf(*found.record);
@@ -205,7 +211,7 @@ absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest&
 
 absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
                         const v1::GetObjectRequest& request, v1::GetObjectResponse& response) {
-  ASSIGN_OR_RETURN(const FoundVersion found, FindRequested(machine, request));
+  ASSIGN_OR_RETURN(const FoundVersion found, FindRequested(machine, view, request));
   const ObjectRecord* const object = found.record;
   if (object->value_lost()) return LostContentError();
   if (!request.with_content()) RETURN_IF_ERROR(CheckIsPlaintext(*object));

@@ -13,8 +13,8 @@
 
 namespace ballast::master {
 
-absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest& request,
-                      v1::StatObjectResponse& response);
+absl::Status ReadInfo(const MasterMachine& machine, const PlacementView& view,
+                      const v1::StatObjectRequest& request, v1::StatObjectResponse& response);
 
 absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
                         const v1::GetObjectRequest& request, v1::GetObjectResponse& response);

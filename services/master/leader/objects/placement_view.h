@@ -27,6 +27,11 @@ struct PlacementRequest {
   DraftId draft = DraftId();                  // 0: the write is only beginning
   std::vector<std::string> failed_ids = {};   // those to avoid on which this write has just failed
   std::vector<v1::PreferredServers> preferred = {};  // for the first chunks
+  StorageClass storage_class = StorageClass::kStandard;
+
+  ChunkWrite write() const {
+    return {draft, wanted_replicas, required_replicas, chunk_bytes, storage_class};
+  }
 };
 
 // A chain: where the replicas of one new chunk go, first server first.
@@ -86,7 +91,12 @@ class PlacementView {
     return true;
   }
   // The same with a fragment on each.
-  virtual bool MaySealStripe(absl::Span<const ServerIndex> /*servers*/) const { return true; }
+  virtual bool MaySealStripe(absl::Span<const ServerIndex> /*servers*/, StorageClass /*of*/) const {
+    return true;
+  }
+
+  // True if the object is expendable and has lost a chunk. It is then being deleted.
+  virtual bool DeleteIfLost(const ObjectRecord& /*object*/) const { return false; }
 
   // A write that began with no_placement: its caller alone knows where the chunks lie, so nobody asks
   // how their servers stand. Forgotten with the process; then they are asked after like any other.

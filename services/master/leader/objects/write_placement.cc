@@ -54,19 +54,29 @@ void FollowPreferences(const PlacementRequest& request, uint32_t data_fragments,
 
 }  // namespace
 
-absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementRequest& request) {
-  if (!fleet.directory().known()) {
-    return RegistryUnknown();
-  }
-  // A copy asks for many chunks at once, which need not all fit as replicas. So each gets its chain by itself.
-  const uint32_t together = request.preferred.empty() ? request.chunk_count : 1;
-  const ChunksToPlace wish{together, request.wanted_replicas, request.required_replicas,
-                           request.chunk_bytes};
-  safety.OnFailures(request.draft, request.failed_ids, Now());
-  const ChunkWrite write{request.draft, request.wanted_replicas, request.required_replicas,
-                         request.chunk_bytes};
-  ASSIGN_OR_RETURN(std::vector<PlacementCandidate> candidates,
-                   safety.Candidates(write, request.avoid_server_ids, Now(), rng_));
+std::optional<Chains> Leader::PlaceAtHome(const PlacementRequest& request, ChunksToPlace wish,
+                                          std::vector<PlacementCandidate>& candidates) {
+  const StorageClass of = request.storage_class;
+  if (fleet.directory().classes().tier(of) == 0) return std::nullopt;
+  candidates = fleet.HomeCandidates(of, request.chunk_bytes, request.avoid_server_ids);
+  std::erase_if(candidates,
+                [](const PlacementCandidate& disk) { return disk.avoid || disk.avoid_machine; });
+  safety.UseDomainsAsZones(candidates);
+  wish.required_replicas = wish.wanted_replicas;
+  absl::StatusOr<Chains> chains =
+      PlaceChunksIn(fleet.copysets(), candidates, fleet.Census(), wish, rng_);
+  const auto is_complete = [&](const std::vector<ServerIndex>& chain) {
+    return safety.IsComplete(chain, wish.wanted_replicas, of);
+  };
+  if (!chains.ok() || !std::ranges::all_of(*chains, is_complete)) return std::nullopt;
+  return *std::move(chains);
+}
+
+absl::StatusOr<Chains> Leader::PlaceAnywhere(const PlacementRequest& request,
+                                             const ChunksToPlace& wish,
+                                             std::vector<PlacementCandidate>& candidates) {
+  ASSIGN_OR_RETURN(candidates,
+                   safety.Candidates(request.write(), request.avoid_server_ids, Now(), rng_));
   bundles.KeepWorkingSpace(candidates);
   if (!headroom.Admit(candidates, request.wanted_replicas)) {
     v1::ErrorDetail detail;
@@ -75,7 +85,7 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
     return MakeError(detail, "the space of deleted objects is being reclaimed");
   }
   space.OnPlacement(candidates, wish);
-  const uint64_t bytes = uint64_t{request.chunk_bytes} * together;
+  const uint64_t bytes = uint64_t{request.chunk_bytes} * wish.chunk_count;
   HideFullDisks(
       absl::MakeSpan(candidates), request.wanted_replicas, [&](const PlacementCandidate& disk) {
         // The margin is for what was written since the report.
@@ -93,6 +103,24 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
       fleet.AwaitsAnotherZone(chains->front(), request.avoid_server_ids, Now())) {
     return NotReadyError("waiting for heartbeats from the chunk servers of a second zone",
                          kHeartbeatsRetry);
+  }
+  return chains;
+}
+
+absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementRequest& request) {
+  if (!fleet.directory().known()) {
+    return RegistryUnknown();
+  }
+  // A copy asks for many chunks at once, which need not all fit as replicas. So each gets its chain by itself.
+  const uint32_t together = request.preferred.empty() ? request.chunk_count : 1;
+  const ChunksToPlace wish{together, request.wanted_replicas, request.required_replicas,
+                           request.chunk_bytes};
+  safety.OnFailures(request.draft, request.failed_ids, Now());
+  const ChunkWrite write = request.write();
+  std::vector<PlacementCandidate> candidates;
+  std::optional<Chains> chains = PlaceAtHome(request, wish, candidates);
+  if (!chains.has_value()) {
+    ASSIGN_OR_RETURN(chains, PlaceAnywhere(request, wish, candidates));
   }
   while (chains->size() < request.chunk_count) {
     ASSIGN_OR_RETURN(const Chains next,
@@ -115,17 +143,20 @@ std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
                                             ErasureProfile profile) {
   const StripeGeometry geometry{profile, request.chunk_bytes};
   if (!profile.coded() || !geometry.valid()) return {};
-  std::vector<PlacementCandidate> candidates = fleet.Candidates(request.avoid_server_ids);
+  const StorageClass of = request.storage_class;
+  std::vector<PlacementCandidate> candidates =
+      fleet.StripeCandidates({{}, request.wanted_replicas, of}, profile.fragments(),
+                             geometry.piece_bytes(), request.avoid_server_ids);
   bundles.KeepWorkingSpace(candidates);
   if (!headroom.Admit(candidates, profile.fragments())) return {};
   const StripesToPlace wish{request.chunk_count, profile.fragments(),
-                            conversions.policy().FragmentsPerDomain(profile),
+                            conversions.policy().FragmentsPerDomain(profile, of),
                             geometry.piece_bytes()};
   Chains stripes = PlaceStripesIn(fleet.copysets(), candidates, wish, rng_);
   FollowPreferences(
       request, profile.data, wish.fragment_bytes,
       [&](absl::Span<const ServerIndex> servers) {
-        return safety.MaySealStripe(servers, conversions.policy());
+        return safety.MaySealStripe(servers, conversions.policy(), of);
       },
       candidates, stripes);
   std::vector<Placement> placements;

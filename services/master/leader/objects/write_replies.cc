@@ -14,10 +14,11 @@ absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& mac
                                                         const v1::BeginWriteRequest& request,
                                                         v1::master_log::Command& command,
                                                         StripePlacements& stripes) {
-  FollowBucket(view.policy(), command);
-  v1::master_log::Command::BeginWrite& begin = *command.mutable_begin_write();
-  ReplicaRule replicas{begin.replica_source(), begin.wanted_replicas()};
   const Shard& shard = *machine.FindShard(ShardId(command.shard()));
+  FollowBucket(shard, view.policy(), command);
+  v1::master_log::Command::BeginWrite& begin = *command.mutable_begin_write();
+  ReplicaRule replicas{begin.replica_source(), begin.wanted_replicas(),
+                       StorageClassNumbered(begin.storage_class())};
   if (request.plaintext()) RETURN_IF_ERROR(CheckTakesPlaintext(shard, request.key()));
   const DraftTable& drafts = shard.drafts();
   // If the upload is not there, the log says so.
@@ -27,7 +28,7 @@ absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& mac
     replicas = ReplicasOfNextChunk(drafts, *upload, view.policy());
   }
   if (request.no_placement()) return std::vector<Placement>(request.chunk_count());
-  PlacementRequest placement = ToPlacement(request, replicas.wanted, begin.required_replicas());
+  PlacementRequest placement = ToPlacement(request, replicas, begin.required_replicas());
   if (request.with_stripes()) {
     stripes.profile = view.policy().ProfileFor(request.key(), replicas);
     stripes.stripes = view.PlaceStripes(placement, stripes.profile);
@@ -46,12 +47,50 @@ StripePlacements PlaceNextStripes(const MasterMachine& machine, PlacementView& v
   if (draft->is_part()) draft = shard->drafts().Find(draft->upload);
   const ReplicaRule replicas = ReplicasOfNextChunk(shard->drafts(), *draft, view.policy());
   const ErasureProfile profile = view.policy().ProfileFor(draft->key, replicas);
-  return {profile, view.PlaceStripes(ToPlacement(request, 0, 0), profile)};
+  return {profile, view.PlaceStripes(ToPlacement(request, replicas, 0), profile)};
 }
 
-void FollowBucket(const ProtectionPolicy& policy, v1::master_log::Command& command) {
+namespace {
+
+StorageClass ClassOfBucket(const Shard& shard, absl::string_view key) {
+  const mlog::BucketRules* const rules = shard.FindRules(BucketOfKey(key));
+  return StorageClassNumbered(rules == nullptr ? 0 : rules->storage_class());
+}
+
+// `op` has the key and the metadata of a new object.
+template <typename Op>
+void NameClassOfBucket(const Shard& shard, Op& op) {
+  const StorageClass of_bucket = ClassOfBucket(shard, op.key());
+  if (of_bucket == StorageClass::kStandard) return;
+  const absl::string_view name = StorageClassName(of_bucket);
+  size_t bytes = sizeof(kStorageClassEntry) + name.size();
+  for (const mlog::Metadata& entry : op.metadata()) {
+    if (entry.name() == kStorageClassEntry) return;
+    bytes += entry.name().size() + entry.value().size();
+  }
+  if (bytes > kUserMetadataBytesMax) return;
+  mlog::Metadata& entry = *op.add_metadata();
+  entry.set_name(kStorageClassEntry);
+  entry.set_value(std::string(name));
+}
+
+}  // namespace
+
+void FollowBucket(const Shard& shard, const ProtectionPolicy& policy,
+                  v1::master_log::Command& command) {
+  if (command.has_begin_upload()) NameClassOfBucket(shard, *command.mutable_begin_upload());
+  if (!command.version().copies_inherited()) {
+    if (command.has_put_inline()) NameClassOfBucket(shard, *command.mutable_put_inline());
+    if (command.has_commit() && command.commit().part_ids().empty()) {
+      NameClassOfBucket(shard, *command.mutable_commit());
+    }
+  }
   const auto follow = [&](auto& op) {
-    const std::optional<uint32_t> replicas = policy.BucketReplicas(op.key());
+    const StorageClass named = op.has_storage_class() ? StorageClassNumbered(op.storage_class())
+                                                      : ClassOfBucket(shard, op.key());
+    const StorageClass stored = policy.ClassFor(shard, op.key(), named);
+    if (named != StorageClass::kStandard) op.set_storage_class(ClassNumber(stored));
+    const std::optional<uint32_t> replicas = policy.OwnReplicas(op.key(), stored);
     if (!replicas.has_value() || op.replica_source() != v1::master_log::REPLICA_SOURCE_DEFAULT)
       return;
     op.set_replica_source(v1::master_log::REPLICA_SOURCE_BUCKET);

@@ -21,10 +21,11 @@
 namespace ballast::master {
 
 template <typename Request>
-PlacementRequest ToPlacement(const Request& request, uint32_t wanted, uint32_t required) {
+PlacementRequest ToPlacement(const Request& request, const ReplicaRule& rule, uint32_t required) {
   PlacementRequest placement;
   placement.chunk_count = request.chunk_count();
-  placement.wanted_replicas = wanted;
+  placement.wanted_replicas = rule.wanted;
+  placement.storage_class = rule.storage_class;
   placement.required_replicas = required;
   placement.chunk_bytes = request.chunk_bytes();
   placement.avoid_server_ids.assign(request.avoid_server_ids().begin(),
@@ -65,9 +66,11 @@ absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& mac
 StripePlacements PlaceNextStripes(const MasterMachine& machine, PlacementView& view,
                                   const v1::AllocateChunksRequest& request);
 
-// Gives a BeginWrite, BeginUpload or binding that follows default_replicas the replicas of its bucket instead, if
-// that has its own protection.
-void FollowBucket(const ProtectionPolicy& policy, v1::master_log::Command& command);
+// Gives a new object that names no storage class the one of its bucket. Gives a BeginWrite, BeginUpload or binding
+// the class in which it is stored. If that follows default_replicas, it gets the replicas of its bucket or class
+// instead, if they have their own protection. A second call changes nothing.
+void FollowBucket(const Shard& shard, const ProtectionPolicy& policy,
+                  v1::master_log::Command& command);
 
 // Pairs the handles of `fragments` with their servers. A retry may have fewer handles than servers.
 void AddStripes(ShardId shard, const v1::master_log::Run& fragments, StripePlacements stripes,

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
-#include "common/types/objects/buckets.h"
 #include "services/master/leader/leader.h"
 #include "services/master/metadata/objects/draft_replicas.h"
 
@@ -15,17 +14,15 @@ namespace {
 constexpr size_t kFollowVisitsMax = 4096;
 constexpr absl::Duration kDamageRetryInterval = absl::Minutes(1);
 
-ReplicaRule ConfiguredReplicaRule(const v1::Settings& settings, absl::string_view key) {
-  for (const v1::Protection& protection : settings.protections()) {
-    if (!protection.bucket().empty() && protection.bucket() == BucketOfKey(key)) {
-      return {mlog::REPLICA_SOURCE_BUCKET, protection.failures() + 1};
-    }
-  }
-  return {mlog::REPLICA_SOURCE_DEFAULT, settings.default_replicas()};
+ReplicaRule ConfiguredReplicaRule(const ProtectionPolicy& policy, const Draft& draft) {
+  const std::optional<uint32_t> own = policy.OwnReplicas(draft.key, draft.storage_class);
+  return {own.has_value() ? mlog::REPLICA_SOURCE_BUCKET : mlog::REPLICA_SOURCE_DEFAULT,
+          own.value_or(policy.default_replicas())};
 }
 
 // A command for some of the shard's outdated writes and uploads, which all get the same rule.
-std::optional<mlog::Command> PlanDraftReplicas(const Shard& shard, const v1::Registry& registry) {
+std::optional<mlog::Command> PlanDraftReplicas(const Shard& shard, const v1::Registry& registry,
+                                               const ProtectionPolicy& policy) {
   mlog::Command command;
   command.set_shard(shard.id().value());
   mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
@@ -37,9 +34,9 @@ std::optional<mlog::Command> PlanDraftReplicas(const Shard& shard, const v1::Reg
         op.versions_size() == static_cast<int>(kFollowKeysMax)) {
       return;
     }
-    const ReplicaRule rule = ConfiguredReplicaRule(registry.settings(), draft.key);
+    const ReplicaRule rule = ConfiguredReplicaRule(policy, draft);
     if (visits > 0 && rule != chosen) return;
-    const ReplicaRule now{draft.replica_source, draft.wanted_replicas};
+    const ReplicaRule now = draft.rule();
     const DefaultReplicas setting = shard.DefaultOf(rule.wanted, registry.version());
     if (RebindDraft(shard.drafts(), draft, setting, rule.source) == now) return;
     chosen = rule;
@@ -64,7 +61,7 @@ void DefaultReplicasLoop::Tick() {
   if (changed_ > 0 || retry_due) {
     leader_.machine().ForEachShard([&](const Shard& shard) {
       if (!command.has_value() && shard.owned())
-        command = PlanDraftReplicas(shard, directory.registry());
+        command = PlanDraftReplicas(shard, directory.registry(), leader_.conversions.policy());
     });
   }
   if (!command.has_value()) {

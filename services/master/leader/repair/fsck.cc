@@ -67,6 +67,7 @@ void Fsck::ExamineChunk(const ChunkStatus& chunk, v1::FsckResponse& response) {
     AddFinding(chunk.handle, kNoServer, kind, std::move(text), response);
   };
   const ChunkNeed need = Assess(leader_.fleet.Servers(), chunk).need;
+  if (need == ChunkNeed::kLost && chunk.IsExpendable(leader_.fleet.Servers())) return;
   if (chunk.stripe.has_value() && chunk.present() == 0 &&
       (need != ChunkNeed::kNone || chunk.bundled())) {
     const StripeStatus& stripe = *chunk.stripe;

@@ -508,10 +508,14 @@ absl::StatusOr<v1::ExplainResponse> MaintenanceReport::ExplainServer(absl::strin
   const ServerView* const server = leader_.fleet.Servers().Find(index);
   if (server != nullptr && TakesPart(*server)) {
     const Utilisation utilisation = MeasureUtilisation(leader_.fleet.Servers());
-    const double off = server->utilization_pct - utilisation.mean_pct;
+    const double off = server->utilization_pct - utilisation.tier_mean_pct[server->tier];
     response.add_notes(absl::StrFormat(
         "%.1f %% full, %.1f points %s the mean of %d servers%s", server->utilization_pct,
-        std::abs(off), off < 0 ? "below" : "above", utilisation.servers,
+        std::abs(off), off < 0 ? "below" : "above",
+        absl::c_count_if(leader_.fleet.Servers().servers(),
+                         [&](const ServerView& other) {
+                           return TakesPart(other) && other.tier == server->tier;
+                         }),
         std::abs(off) > kBalanceThresholdPoints ? ": rebalancing is called for" : ""));
   }
   if (!status.health().empty() && status.health() != "ok") {
@@ -616,6 +620,10 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
       break;
     case ChunkNeed::kUnbundle:
       need = "is getting its replicas back, because its bundle is being replaced";
+      break;
+    case ChunkNeed::kRelocate:
+      need = absl::StrCat("is not yet on the disks of its class ",
+                          StorageClassName(chunk.storage_class));
       break;
     case ChunkNeed::kGather:
       need = "is not within one copyset, and is moved while automatic rebalancing is on";

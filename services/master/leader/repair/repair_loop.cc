@@ -275,7 +275,7 @@ void RepairLoop::Repair() {
                          : !WhyNotTrim().empty()               ? NeedClass::kMoreLeft
                          : !quiet                              ? NeedClass::kDamaged
                          : leader_.rebalance.AllowsGathering() ? NeedClass::kGather
-                                                               : NeedClass::kSurplus;
+                                                               : NeedClass::kRelocate;
   if (!queue_.HasNeeds(NeedClass::kOneLeft, last)) return;
   // Every plan of a copy looks at all servers.
   const size_t affordable = limits_.servers_examined_max / (leader_.fleet.Servers().size() + 1);
@@ -320,6 +320,7 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
     case ChunkNeed::kCopy:
     case ChunkNeed::kDrain:
     case ChunkNeed::kSpread:
+    case ChunkNeed::kRelocate:
     case ChunkNeed::kUnbundle:
       return Copy(*chunk, need);
     case ChunkNeed::kLeave:
@@ -398,7 +399,7 @@ RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) 
     // Deleted chunks hold up a drain too, and dropping them completes it.
     if (need == ChunkNeed::kDrain) {
       leader_.space.OnRepairBlocked(chunk.length_bytes);
-    } else if (need != ChunkNeed::kUnbundle) {
+    } else if (need != ChunkNeed::kUnbundle && need != ChunkNeed::kRelocate) {
       leader_.space.OnCopyBlocked(chunk);
     }
   }
@@ -475,6 +476,11 @@ RepairQueue::Verdict RepairLoop::Trim(ChunkHandle handle, ServerIndex victim, ui
 
 std::string RepairLoop::WhyNotRebalance() const {
   return breaker_.open() ? "many servers are silent together" : WhyNotTrim();
+}
+
+bool RepairLoop::AwaitsDisks() const {
+  return absl::c_any_of(awaited_until_,
+                        [this](const auto& awaited) { return leader_.Now() < awaited.second; });
 }
 
 std::string RepairLoop::WhyNotTrim() const {

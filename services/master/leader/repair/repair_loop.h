@@ -84,6 +84,9 @@ class RepairLoop {
   // in a shard of which servers hold chunks that its metadata never gave out: that may be old.)
   std::string WhyNotTrim() const;
 
+  // Whether a dead server may only be rebooting.
+  bool AwaitsDisks() const;
+
   // --- for MaintenanceReport ---
   struct Blocked {
     uint64_t round = 0;

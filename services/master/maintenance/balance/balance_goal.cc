@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 #include <queue>
+#include <tuple>
 #include <utility>
 
 namespace ballast::master {
@@ -145,20 +146,20 @@ void OfferWholeBand(std::vector<Part>& parts, bool to_gainers, double portion, d
   }
 }
 
-}  // namespace
-
-BalanceGoal PlanBalanceGoal(const ClusterView& view, const BalanceLimits& limits) {
+BalanceGoal PlanGoalOfTier(const ClusterView& view, const BalanceLimits& limits,
+                           const Utilisation& utilisation, Tier tier) {
   BalanceGoal goal;
   goal.chunk_bytes = std::max<uint64_t>(limits.chunk_bytes, 1);
   std::vector<Part> parts;
   double used = 0;
   double capacity = 0;
-  const Utilisation utilisation = MeasureUtilisation(view, limits.threshold_points);
-  goal.mean_pct = utilisation.mean_pct;
-  goal.triggered = !utilisation.overloaded.empty() || !utilisation.underloaded.empty();
+  const auto in_tier = [&](size_t position) { return view.at(position).tier == tier; };
+  goal.mean_pct = utilisation.tier_mean_pct[tier];
+  goal.triggered = std::ranges::any_of(utilisation.overloaded, in_tier) ||
+                   std::ranges::any_of(utilisation.underloaded, in_tier);
   for (size_t i = 0; i < view.size(); ++i) {
     const ServerView& server = view.at(i);
-    if (!TakesPart(server)) {
+    if (!TakesPart(server) || !in_tier(i)) {
       continue;
     }
     parts.push_back({static_cast<int>(i), static_cast<double>(server.capacity_bytes),
@@ -209,6 +210,22 @@ BalanceGoal PlanBalanceGoal(const ClusterView& view, const BalanceLimits& limits
   return goal;
 }
 
+}  // namespace
+
+BalanceGoal PlanBalanceGoal(const ClusterView& view, const BalanceLimits& limits) {
+  const Utilisation utilisation = MeasureUtilisation(view, limits.threshold_points);
+  const auto rank = [](const BalanceGoal& goal) {
+    return std::tuple(goal.bytes() > 0, goal.triggered, goal.target_pct > 0);
+  };
+  BalanceGoal best = PlanGoalOfTier(view, limits, utilisation, 0);
+  for (Tier tier = 1; tier < kTiers; ++tier) {
+    if (utilisation.tier_mean_pct[tier] == 0) continue;
+    BalanceGoal goal = PlanGoalOfTier(view, limits, utilisation, tier);
+    if (rank(goal) > rank(best)) best = std::move(goal);
+  }
+  return best;
+}
+
 BalanceGoal OwnPart(const BalanceGoal& goal, const ClusterView& view,
                     const std::vector<uint64_t>& own_bytes) {
   const auto round = [&](double bytes) {
@@ -240,16 +257,22 @@ BalanceGoal OwnPart(const BalanceGoal& goal, const ClusterView& view,
 
 Utilisation MeasureUtilisation(const ClusterView& view, double threshold_points) {
   Utilisation result;
+  std::array<size_t, kTiers> servers = {};
   for (const ServerView& server : view.servers()) {
     if (TakesPart(server)) {
       result.mean_pct += server.utilization_pct;
       ++result.servers;
+      result.tier_mean_pct[server.tier] += server.utilization_pct;
+      ++servers[server.tier];
     }
+  }
+  for (size_t tier = 0; tier < kTiers; ++tier) {
+    result.tier_mean_pct[tier] /= static_cast<double>(std::max<size_t>(servers[tier], 1));
   }
   result.mean_pct /= static_cast<double>(std::max<size_t>(result.servers, 1));
   const auto pct = [&](size_t position) { return view.at(position).utilization_pct; };
   for (size_t i = 0; i < view.size(); ++i) {
-    const double off = pct(i) - result.mean_pct;
+    const double off = pct(i) - result.tier_mean_pct[view.at(i).tier];
     if (TakesPart(view.at(i)) && off > threshold_points) {
       result.overloaded.push_back(i);
     } else if (TakesPart(view.at(i)) && off < -threshold_points) {

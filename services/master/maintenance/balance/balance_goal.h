@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -25,11 +26,12 @@ inline bool TakesPart(const ServerView& server) {
 // explanations. Example: 90, 50, 10 %: mean 50, the first is overloaded, the last underloaded.
 struct Utilisation {
   double mean_pct = 0;
+  std::array<double, kTiers> tier_mean_pct = {};
   size_t servers = 0;               // that take part
   std::vector<size_t> overloaded;   // positions in the view, fullest first
   std::vector<size_t> underloaded;  // emptiest first
 };
-// Equally full ones stay in the view's order. Pure.
+// Each server is compared with the mean of its tier. Equally full ones stay in the view's order. Pure.
 Utilisation MeasureUtilisation(const ClusterView& view,
                                double threshold_points = kBalanceThresholdPoints);
 
@@ -74,6 +76,8 @@ struct BalanceGoal {
 // Example: four servers of 100 GiB at 78, 15, 57 and 50 %: mean and target 50, band 45..55. The
 // second must gain 30 GiB, the first and third must shed 23 + 2; the 5 that are missing come from
 // both, down to 52.5 %.
+//
+// Data moves only within a tier, so the goal is that of one: the first that is triggered, or else has anything to move.
 //
 // With copysets, each server outside the band is matched with the servers of its sets instead.
 //

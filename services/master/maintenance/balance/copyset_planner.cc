@@ -107,6 +107,7 @@ class Gathering {
   bool MayReceive(const HolderList& holders, ServerIndex target) const {
     const ServerView* const disk = view_.Find(target);
     if (disk == nullptr || !disk->accepts || absl::c_linear_search(holders, target)) return false;
+    if (!view_.classes().IsHome(chunk_.storage_class, disk->tier)) return false;
     const double share = std::min(kGatheringKeepsFreeMax, view_.free_share() / 2);
     const auto kept = static_cast<uint64_t>(share * static_cast<double>(disk->capacity_bytes));
     return disk->free_bytes() >= chunk_.length_bytes + kept &&
@@ -124,7 +125,8 @@ class Gathering {
     const auto machine = [&](ServerIndex s) { return sets_.MachineOf(s); };
     if (chunk_.stripe.has_value()) {
       return beside(to, domain) <
-             view_.FragmentsPerDomain(chunk_.stripe->layout.profile.fragments());
+             view_.FragmentsPerDomain(chunk_.stripe->layout.profile.fragments(),
+                                      chunk_.storage_class);
     }
     return beside(to, zone) <= beside(from, zone) && beside(to, machine) <= beside(from, machine);
   }

@@ -229,6 +229,11 @@ void MoveChooser::SeeHeatMax() {
 
 bool MayMoveTo(const ClusterView& view, const ChunkStatus& chunk, const ReplicaStatus& from,
                int position) {
+  // A plan can be older than a label.
+  if (!view.IsHome(chunk.storage_class, static_cast<size_t>(position)) &&
+      view.IsHome(chunk.storage_class, static_cast<size_t>(from.position))) {
+    return false;
+  }
   if (chunk.placed_as_fragment()) {
     const auto target = static_cast<size_t>(position);
     return chunk.Find(view.at(target).server) == nullptr && chunk.stripe->FitsAt(view, target);

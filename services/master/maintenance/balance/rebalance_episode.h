@@ -122,7 +122,7 @@ class MoveChooser {
 };
 
 // False if the server at `position` of `view` has the chunk, or if moving `from` there would leave
-// the chunk in fewer zones, or a fragment too close to its siblings.
+// the chunk in fewer zones or outside its home, or a fragment too close to its siblings.
 bool MayMoveTo(const ClusterView& view, const ChunkStatus& chunk, const ReplicaStatus& from,
                int position);
 

@@ -100,7 +100,8 @@ size_t RemovalCheck::LookAtKept(const Scene& scene, const Runs& chunks) {
     for (uint64_t sequence = run.first; sequence < run.end(); ++sequence) {
       const ChunkStatus chunk = StatusOf(scene.shard, scene.view, scene.reports, sequence);
       const std::optional<Copies> copies = CopiesWithout(servers_, chunk);
-      if (!copies.has_value() || copies->others >= copies->wanted) {
+      if (!copies.has_value() || copies->others >= copies->wanted ||
+          chunk.IsExpendable(scene.view)) {
         continue;
       }
       const bool can_be_saved =
@@ -133,7 +134,8 @@ size_t RemovalCheck::LookAtObject(const Scene& scene, const ObjectRecord& object
   }
   const uint64_t count = std::min<uint64_t>(visits_left, object.chunk_count() - at_.chunk);
   ForEachInRuns(object.chunks(), at_.chunk, count, [&](uint64_t, uint64_t chunk) {
-    Look(StatusOf(scene.shard, scene.view, scene.reports, chunk), object);
+    const ChunkStatus status = StatusOf(scene.shard, scene.view, scene.reports, chunk);
+    if (!status.IsExpendable(scene.view)) Look(status, object);
   });
   at_.chunk += count;
   return at_.chunk < object.chunk_count() ? ShardCursor::kUnfinished : count;

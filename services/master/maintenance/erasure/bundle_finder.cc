@@ -14,9 +14,10 @@ constexpr size_t kNotedForBundlesMax = 16384;
 // Whether every object has the store's protection, so that a chunk's profile is known without its key.
 bool HasUniformProtection(const ProtectionPolicy& policy, const Shard& shard) {
   for (const ObjectTable* table : {&shard.objects(), &shard.versions().records()}) {
-    for (const auto& [kind, count] : table->counts().chunked) {
-      if (kind.second != policy.default_replicas() ||
-          policy.ProfileFor("", {kind.first, kind.second}) != policy.ProfileOfBucket("")) {
+    for (const auto& [rule, count] : table->counts().chunked) {
+      if (rule.wanted != policy.default_replicas() ||
+          rule.storage_class != StorageClass::kStandard ||
+          policy.ProfileFor("", rule) != policy.ProfileOfBucket("")) {
         return false;
       }
     }
@@ -52,13 +53,9 @@ void ForEachSmallChunk(const Shard& shard, absl::Span<const Run> runs,
 
 void AddSmallChunks(const BundleFinder::World& world, const Shard& shard,
                     const ObjectRecord& object, SteadyTime since) {
-  const ReplicaRule rule{object.replica_source(), object.wanted_replicas()};
-  const std::optional<uint32_t> of_bucket = world.policy.BucketReplicas(object.key());
-  const DefaultReplicas setting =
-      shard.DefaultOf(of_bucket.value_or(world.policy.default_replicas()), world.registry_version);
+  const ReplicaRule rule = object.rule();
   // Otherwise it is about to change, and is then noted again.
-  if (setting.Rebind(rule, of_bucket.has_value() ? mlog::REPLICA_SOURCE_BUCKET
-                                                 : mlog::REPLICA_SOURCE_DEFAULT) == rule) {
+  if (world.policy.RuleFor(shard, object, world.registry_version) == rule) {
     const ErasureProfile profile = world.policy.ProfileFor(object.key(), rule);
     ForEachSmallChunk(shard, object.chunks(), [&](uint64_t sequence) {
       world.planner.Add(shard, sequence, {profile, object.generation(), since}, world.now);
@@ -69,9 +66,10 @@ void AddSmallChunks(const BundleFinder::World& world, const Shard& shard,
 // A bundle that no longer fits the disks would hold up their removal for the whole undo window.
 void AddDeletedMembers(const BundleFinder::World& world, const Shard& shard,
                        const DoomedEntry& entry) {
-  const ErasureProfile profile = world.policy.ProfileOfBucket(BucketOfKey(entry.key));
   ForEachSmallChunk(shard, entry.chunks, [&](uint64_t sequence) {
     if (!shard.chunks().bundles().Of(sequence).has_value()) return;
+    const ErasureProfile profile = world.policy.ProfileOfBucket(
+        BucketOfKey(entry.key), shard.chunks().Get(sequence)->storage_class());
     world.planner.Add(shard, sequence, {profile, Generation(0), SteadyTime()}, world.now);
   });
 }

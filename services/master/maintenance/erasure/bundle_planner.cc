@@ -42,6 +42,7 @@ std::vector<uint32_t> LengthsOfPooled(const std::vector<Chunk>& chunks) {
 struct BundlePlanner::Kind {
   ErasureProfile profile;
   uint32_t wanted_replicas = 0;
+  StorageClass storage_class = StorageClass::kStandard;
   friend auto operator<=>(const Kind&, const Kind&) = default;
 };
 
@@ -73,18 +74,24 @@ bool BundlePlanner::Insert(const Shard& shard, uint64_t sequence, const Candidat
   const auto record = table.Get(sequence);
   const std::optional<Bundle> bundle = table.bundles().Of(sequence);
   const ErasureProfile wanted = candidate.profile;
+  const bool left_class =
+      bundle.has_value() &&
+      record->storage_class() != table.Get(bundle->first_parity)->storage_class();
   Pool& pool = pools_[shard.id()];
   if (const auto known = pool.chunks.find(sequence); known != pool.chunks.end()) {
     // A scan knows less than a commit.
-    if (known->second.profile == wanted && candidate.generation == Generation(0)) return false;
+    if (known->second.profile == wanted && candidate.generation == Generation(0) && !left_class) {
+      return false;
+    }
     pool.chunks.erase(known);
   }
   if (!record.has_value() ||
-      (bundle.has_value() ? IsTightBundle(table, *bundle, wanted) : !wanted.coded())) {
+      (bundle.has_value() ? IsTightBundle(table, *bundle, wanted) && !left_class
+                          : !wanted.coded())) {
     return false;
   }
-  if (bundle.has_value() &&
-      (bundle->profile.parity != wanted.parity || bundle->profile.data > wanted.data)) {
+  if (bundle.has_value() && (left_class || bundle->profile.parity != wanted.parity ||
+                             bundle->profile.data > wanted.data)) {
     const uint32_t replicas = record->wanted_replicas();
     const bool grows =
         DiskBytesPerByte(wanted, replicas) > DiskBytesPerByte(bundle->profile, replicas);
@@ -212,7 +219,7 @@ std::map<BundlePlanner::Kind, std::vector<BundlePlanner::Sortable>> BundlePlanne
     } else if (candidate.since > ripe) {
       pool.CountUnplanned(candidate, record->length_bytes());
     } else {
-      kinds[{candidate.profile, record->wanted_replicas()}].push_back(
+      kinds[{candidate.profile, record->wanted_replicas(), record->storage_class()}].push_back(
           {handle, record->length_bytes(), first_parity});
     }
   }
@@ -237,8 +244,10 @@ void BundlePlanner::PlanPool(const Shard& shard, const Timing& timing, bool form
     std::erase_if(unbundled, [](const Sortable& chunk) { return chunk.first_parity != 0; });
     const auto form = [&](const std::vector<LengthGroup>& groups) {
       for (const LengthGroup& range : groups) {
-        BundleGroup group{
-            {}, {static_cast<uint32_t>(range.count), kind.profile.parity}, kind.wanted_replicas};
+        BundleGroup group{{},
+                          {static_cast<uint32_t>(range.count), kind.profile.parity},
+                          kind.wanted_replicas,
+                          kind.storage_class};
         for (size_t i = 0; i < range.count; ++i)
           Hold(group.members.emplace_back(unbundled[range.first + i].handle));
         ready_.push_back(std::move(group));

@@ -24,7 +24,7 @@ namespace ballast::master {
 // Why a bundle is to be drained, most urgent first.
 enum class DrainReason : uint8_t {
   kUnsafe,   // its parity cannot be relied on, or it is draining already
-  kProfile,  // a member wants another profile
+  kProfile,  // a member wants another profile, or has another class
   kRefill,   // it is loose, and a member can join a tight one
   kDeadMembers,
   kCostlierProfile,  // like kProfile, and that takes more space
@@ -76,6 +76,7 @@ struct BundleGroup {
   std::vector<ChunkHandle> members;
   ErasureProfile profile;  // data == members.size()
   uint32_t wanted_replicas = 0;
+  StorageClass storage_class = StorageClass::kStandard;
 };
 
 // Decides which small chunks to bundle and which bundles to drain (docs/design/erasure.md#bundles).

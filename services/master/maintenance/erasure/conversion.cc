@@ -116,6 +116,7 @@ v1::master_log::Command Conversion::Command() const {
   op.set_handle(task_.chunk.value());
   op.set_if_first_fragment(task_.old_first_fragment);
   op.set_if_wanted_replicas(task_.facts.wanted_replicas);
+  if (task_.new_class.has_value()) op.set_storage_class(ClassNumber(*task_.new_class));
   v1::master_log::SealedStripe& stripe = *op.mutable_stripe();
   *stripe.mutable_layout() = ToLogged(StripeLayout{first_fragment_, task_.profile});
   for (const uint32_t crc32c : Checksums()) stripe.add_crc32c(crc32c);
@@ -137,10 +138,11 @@ const Shard* ShardToExamine(const World& world, ShardId id) {
   const auto& layouts = shard->chunks().layouts();
   const ErasureProfile usual = world.policy.ProfileOfBucket("");
   if (layouts.size() > layouts.count(usual)) return shard;
+  const bool has_rules = world.policy.has_buckets() || world.policy.classes().has_other_classes();
   for (const ObjectTable* table : {&shard->objects(), &shard->versions().records()}) {
-    for (const auto& [kind, count] : table->counts().chunked) {
-      const ReplicaRule rule{kind.first, kind.second};
-      if (world.policy.has_buckets() || rule.source == mlog::REPLICA_SOURCE_BUCKET ||
+    for (const auto& [rule, count] : table->counts().chunked) {
+      if (has_rules || rule.source == mlog::REPLICA_SOURCE_BUCKET ||
+          rule.storage_class != StorageClass::kStandard ||
           (!layouts.empty() && world.policy.ProfileFor("", rule) != usual)) {
         return shard;
       }
@@ -149,51 +151,57 @@ const Shard* ShardToExamine(const World& world, ShardId id) {
   return nullptr;
 }
 
-void ExamineRun(const Shard& shard, Run run, ErasureProfile profile, Findings& found,
-                bool only_coded = false) {
-  shard.chunks().ForEachChunk(
-      run.first, run.end(), [&](uint64_t sequence, const ChunkRecord& chunk) {
-        const ErasureProfile stored = chunk.stripe().value_or(StripeLayout()).profile;
-        if (chunk.length_bytes() >= kCodedChunkBytesMin && stored != profile &&
-            (stored.coded() || !only_coded)) {
-          found.chunks.push_back(
-              {ChunkHandle(shard.id(), sequence), profile, chunk.wanted_replicas()});
-        }
-      });
+void ExamineRuns(const Shard& shard, absl::Span<const Run> runs, ErasureProfile profile,
+                 StorageClass storage_class, Findings& found, bool only_coded = false) {
+  const auto examine = [&](uint64_t sequence, const ChunkRecord& chunk) {
+    const MisstoredChunk goal{ChunkHandle(shard.id(), sequence), profile, chunk.wanted_replicas(),
+                              storage_class};
+    if (chunk.length_bytes() >= kCodedChunkBytesMin && !goal.IsMetBy(chunk) &&
+        (chunk.stripe().value_or(StripeLayout()).profile.coded() || !only_coded)) {
+      found.chunks.push_back(goal);
+    }
+  };
+  for (const Run& run : runs) shard.chunks().ForEachChunk(run.first, run.end(), examine);
 }
 
 void ExamineObject(const World& world, const Shard& shard, const ObjectRecord& object,
                    Findings& found) {
   if (object.chunks().empty()) return;
-  const ReplicaRule now{object.replica_source(), object.wanted_replicas()};
-  const std::optional<uint32_t> of_bucket = world.policy.BucketReplicas(object.key());
-  const ReplicaSource source =
-      of_bucket.has_value() ? mlog::REPLICA_SOURCE_BUCKET : mlog::REPLICA_SOURCE_DEFAULT;
-  const DefaultReplicas setting =
-      shard.DefaultOf(of_bucket.value_or(world.policy.default_replicas()), world.registry_version);
-  if (setting.Rebind(now, source) == now) {
-    const ErasureProfile profile = world.policy.ProfileFor(object.key(), now);
-    for (const Run& run : object.chunks()) ExamineRun(shard, run, profile, found);
-  } else if (of_bucket.has_value() || now.source == mlog::REPLICA_SOURCE_BUCKET) {
-    // The other objects are DefaultReplicasPlanner's.
-    mlog::Command& command = found.commands.emplace_back();
-    command.set_shard(shard.id().value());
-    mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
-    op.set_default_replicas(setting.count);
-    op.set_registry_version(world.registry_version);
-    op.set_new_source(source);
-    *(object.in_history() ? op.add_versions() : op.add_keys()) = std::string(object.position());
+  const ReplicaRule now = object.rule();
+  const ReplicaRule next = world.policy.RuleFor(shard, object, world.registry_version);
+  const ErasureProfile profile = world.policy.ProfileFor(object.key(), next);
+  if (next == now) return ExamineRuns(shard, object.chunks(), profile, now.storage_class, found);
+  // The stripes of a new class come first. Otherwise repair would copy replicas there, only to have them converted.
+  if (next.storage_class != now.storage_class && profile.coded()) {
+    const size_t before = found.chunks.size();
+    ExamineRuns(shard, object.chunks(), profile, next.storage_class, found);
+    if (found.chunks.size() > before) {
+      found.chunks.back().awaited_by = {shard.id(), std::string(object.key()), object.generation()};
+      return;
+    }
   }
+  const std::optional<uint32_t> own = world.policy.OwnReplicas(object.key(), next.storage_class);
+  const bool has_class =
+      now.storage_class != StorageClass::kStandard || next.storage_class != StorageClass::kStandard;
+  // The other objects are DefaultReplicasPlanner's.
+  if (!own.has_value() && now.source != mlog::REPLICA_SOURCE_BUCKET && !has_class) return;
+  mlog::Command& command = found.commands.emplace_back();
+  command.set_shard(shard.id().value());
+  mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
+  op.set_default_replicas(own.value_or(world.policy.default_replicas()));
+  op.set_registry_version(world.registry_version);
+  op.set_new_source(own.has_value() ? mlog::REPLICA_SOURCE_BUCKET : mlog::REPLICA_SOURCE_DEFAULT);
+  if (has_class) op.set_storage_class(ClassNumber(next.storage_class));
+  *(object.in_history() ? op.add_versions() : op.add_keys()) = std::string(object.position());
 }
 
 // Uploads can stay open for weeks, and must not hold up a drain.
 void ExamineDrafts(const World& world, const Shard& shard, Findings& found) {
   shard.drafts().ForEach([&](const Draft& draft) {
     if (!draft.finished()) return;
-    const Draft& upload = *shard.drafts().Find(draft.upload);
-    const ErasureProfile profile =
-        world.policy.ProfileFor(draft.key, {upload.replica_source, upload.wanted_replicas});
-    for (const Run& run : draft.PrefixRuns()) ExamineRun(shard, run, profile, found);
+    const ReplicaRule rule = shard.drafts().Find(draft.upload)->rule();
+    ExamineRuns(shard, draft.PrefixRuns(), world.policy.ProfileFor(draft.key, rule),
+                rule.storage_class, found);
   });
 }
 
@@ -201,8 +209,10 @@ void ExamineDrafts(const World& world, const Shard& shard, Findings& found) {
 // worth coding.
 void ExamineDeleted(const World& world, const Shard& shard, const DoomedEntry& entry,
                     Findings& found) {
-  const ErasureProfile profile = world.policy.ProfileOfBucket(BucketOfKey(entry.key));
-  for (const Run& run : entry.chunks) ExamineRun(shard, run, profile, found, /*only_coded=*/true);
+  if (entry.chunks.empty()) return;
+  const StorageClass of = shard.chunks().GetChunk(entry.chunks.front().first)->storage_class();
+  ExamineRuns(shard, entry.chunks, world.policy.ProfileOfBucket(BucketOfKey(entry.key), of), of,
+              found, /*only_coded=*/true);
 }
 
 void ExamineNext(const World& world, const Shard& shard, ShardCursor& cursor, size_t& visits_left,
@@ -236,7 +246,7 @@ Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
   // Half is left for the scan, so that steady writing does not stop it.
   size_t visits_left = visits_max;
   while (!noted_.empty() && visits_left > visits_max / 2) {
-    const Noted noted = std::move(noted_.front());
+    const NotedObject noted = std::move(noted_.front());
     noted_.pop_front();
     const Shard* const shard = ShardToExamine(world, noted.shard);
     if (shard == nullptr) continue;

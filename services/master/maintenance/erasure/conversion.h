@@ -26,6 +26,7 @@ struct ConversionTask {
   ErasureProfile profile;            // the new one
   std::vector<ServerIndex> servers;  // by fragment; of 1+0, the replicas
   bool urgent = false;               // the chunk lacks redundancy now
+  std::optional<StorageClass> new_class = std::nullopt;
 
   StripeGeometry geometry() const { return {profile, facts.length_bytes}; }
   // The fragments', and one for the trial decode, which is never stored.
@@ -101,14 +102,30 @@ class Conversion {
   absl::Status failure_;
 };
 
+// One generation of a key.
+struct NotedObject {
+  ShardId shard;
+  std::string key;
+  Generation generation;
+};
+
 // A chunk that is not stored as the policy says.
 struct MisstoredChunk {
   ChunkHandle handle;
-  ErasureProfile profile;        // that it should have
-  uint32_t wanted_replicas = 0;  // from which that follows
+  ErasureProfile profile;                                // that it should have
+  uint32_t wanted_replicas = 0;                          // that its record must still have
+  StorageClass storage_class = StorageClass::kStandard;  // that it should have
+  // An object that changes its class once this chunk is converted, and is then to be examined again.
+  std::optional<NotedObject> awaited_by = std::nullopt;
+
+  // A stripe that changes its class is written again, since its fragments would all have to move.
+  bool IsMetBy(const ChunkRecord& record) const {
+    return record.stripe().value_or(StripeLayout()).profile == profile &&
+           (!profile.coded() || record.storage_class() == storage_class);
+  }
 };
 
-// Finds the chunks to convert, and the objects whose replicas do not follow their bucket's protection.
+// Finds the chunks to convert, and the objects whose rule does not follow their bucket or class.
 // It reads the objects, versions, drafts and deleted objects of the shards that it is told to scan, and single
 // objects that have changed. A shard whose counters show that all is in order costs constant time.
 //
@@ -136,17 +153,12 @@ class ConversionPlanner {
   size_t shards_left() const { return queued_.size() + (scan_.has_value() ? 1 : 0); }
 
  private:
-  struct Noted {
-    ShardId shard;
-    std::string key;
-    Generation generation;
-  };
   struct Position {
     ShardId shard;
     ShardCursor entries = {};
   };
 
-  std::deque<Noted> noted_;
+  std::deque<NotedObject> noted_;
   std::set<ShardId> queued_;
   ShardId next_;  // shards take turns, so that one which is queued again and again delays no other
   std::optional<Position> scan_;

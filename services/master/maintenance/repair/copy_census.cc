@@ -38,6 +38,10 @@ uint64_t MeasureRun(const Shard& shard, const Run& run, uint32_t wanted,
   return found;
 }
 
+bool IsExpendable(const ClassMap& classes, uint32_t wanted, StorageClass of) {
+  return wanted == 1 && classes.expendable(of);
+}
+
 // A changed setting counts at once, before it has been logged for an object.
 uint32_t WantedNow(const Shard& shard, const ServerDirectory& directory, ReplicaSource source,
                    uint32_t logged) {
@@ -167,10 +171,15 @@ store::BlockingRead CopyCensus::PlanLoads() const {
 
 void CopyCensus::Count(const Shard& shard, const ObjectRecord& object, StrengthMeter& meter,
                        const Slice& slice) {
+  const ServerDirectory& directory = slice.fleet.directory();
+  ReplicaRule rule = object.rule();
+  if (IsExpendable(directory.classes(), rule.wanted, rule.storage_class)) return;
+  rule.wanted = WantedNow(shard, directory, rule.source, rule.wanted);
+  const ErasureProfile goal = slice.policy.ProfileFor(object.key(), rule);
+  // In a transition, a chunk has the protection of either class.
+  const ReplicaRule next = slice.policy.RuleFor(shard, object, directory.registry().version());
   const uint32_t wanted =
-      WantedNow(shard, slice.fleet.directory(), object.replica_source(), object.wanted_replicas());
-  const ErasureProfile goal =
-      slice.policy.ProfileFor(object.key(), {object.replica_source(), wanted});
+      next.storage_class == rule.storage_class ? rule.wanted : std::min(rule.wanted, next.wanted);
   Strength weakest;
   for (const Run& run : object.chunks()) {
     // Its chunks may have been removed since the cut.
@@ -183,6 +192,7 @@ void CopyCensus::CountDraft(const Shard& shard, const Draft& draft, StrengthMete
                             const Slice& slice) {
   // Until the commit, repair maintains only the number of replicas that the write began with.
   const uint32_t wanted = draft.wanted_replicas;
+  if (IsExpendable(slice.fleet.directory().classes(), wanted, draft.storage_class)) return;
   const bool outdated =
       wanted < WantedNow(shard, slice.fleet.directory(), draft.replica_source, wanted) ||
       wanted < ReplicasOfNextChunk(shard.drafts(), draft, slice.policy).wanted;
@@ -206,10 +216,14 @@ void CopyCensus::CountDeleted(const Shard& shard, const mlog::Doomed& entry, Str
   for (const mlog::Run& run : entry.chunks()) chunks.push_back({run.first_sequence(), run.count()});
   // Its chunks may have been removed since the cut.
   const std::optional<ChunkRecord> first = shard.chunks().GetChunk(chunks.front().first);
-  if (!first.has_value()) return;
+  if (!first.has_value() || IsExpendable(slice.fleet.directory().classes(),
+                                         first->wanted_replicas(), first->storage_class())) {
+    return;
+  }
   const uint32_t wanted =
       WantedNow(shard, slice.fleet.directory(), entry.replica_source(), first->wanted_replicas());
-  const ErasureProfile goal = slice.policy.ProfileOfBucket(BucketOfKey(entry.key()));
+  const ErasureProfile goal =
+      slice.policy.ProfileOfBucket(BucketOfKey(entry.key()), first->storage_class());
   Strength weakest;
   for (const Run& run : chunks) {
     if (MeasureRun(shard, run, wanted, goal, meter, weakest) != run.count) return;
@@ -246,22 +260,22 @@ constexpr size_t kRecordsPerVisit = 8;
 
 ChunkTally::ChunkTally(const Shard& shard, const ServerDirectory& directory,
                        const ProtectionPolicy& policy)
-    : doomed_(std::make_unique<DoomedCut>(shard.doomed())) {
+    : classes_(directory.classes()), doomed_(std::make_unique<DoomedCut>(shard.doomed())) {
+  uint64_t others = shard.doomed().handle_count();
   const DefaultReplicas setting =
       shard.DefaultOf(directory.settings().default_replicas(), directory.registry().version());
   for (const ObjectTable* const table : {&shard.objects(), &shard.versions().records()}) {
     ambiguous_ |= table->CountChangedBy(setting) > 0;
-    for (const auto& [kind, count] : table->counts().chunked) {
-      objects_ += count;
-      const ReplicaRule rule{kind.first, kind.second};
-      goals_[rule.wanted].insert(policy.ProfileFor("", rule));
+    for (const auto& [rule, count] : table->counts().chunked) {
+      (IsExpendable(classes_, rule.wanted, rule.storage_class) ? others : objects_) += count;
+      std::set<ErasureProfile>& goals = goals_[{rule.wanted, rule.storage_class}];
+      goals.insert(policy.ProfileFor("", rule));
       for (const v1::Protection& protection : directory.settings().protections()) {
         if (table->UsageOf(protection.bucket()).records == 0) continue;
-        goals_[rule.wanted].insert(policy.ProfileFor(protection.bucket() + "/key", rule));
+        goals.insert(policy.ProfileFor(protection.bucket() + "/key", rule));
       }
     }
   }
-  uint64_t others = shard.doomed().handle_count();
   shard.drafts().ForEach([&](const Draft& draft) {
     others += draft.sealed_count();
     draft.ForEachSealedRun([&](const Draft::PositionedRun& part) { Exclude(part.run); });
@@ -304,11 +318,12 @@ bool ChunkTally::Step(const Shard& shard, StrengthMeter& meter, size_t& visits, 
 void ChunkTally::Count(uint64_t sequence, const ChunkRecord& chunk, StrengthMeter& meter) {
   const auto bits = excluded_.find(sequence / 64);
   if (bits != excluded_.end() && (bits->second >> (sequence % 64) & 1) != 0) return;
-  Strength strength = meter.Measure(sequence, chunk);
   const uint32_t wanted = chunk.wanted_replicas();
+  if (IsExpendable(classes_, wanted, chunk.storage_class())) return;
+  Strength strength = meter.Measure(sequence, chunk);
   if (strength.copies < static_cast<int>(wanted)) {
     bool enough = false;
-    for (const ErasureProfile& goal : goals_[wanted]) {
+    for (const ErasureProfile& goal : goals_[{wanted, chunk.storage_class()}]) {
       const int needed = meter.CopiesNeeded(sequence, chunk, wanted, goal);
       (strength.copies < needed ? strength.below_wanted : enough) = true;
     }

@@ -77,12 +77,14 @@ class ChunkTally {
   void Exclude(const Run& run);
   void Count(uint64_t sequence, const ChunkRecord& chunk, StrengthMeter& meter);
 
-  uint64_t objects_ = 0;  // that are not inline
+  uint64_t objects_ = 0;  // that are neither inline nor expendable
   bool one_chunk_each_ = false;
   bool ambiguous_ = false;  // a record does not tell how many copies its object wants
-  std::map<uint32_t, std::set<ErasureProfile>> goals_;  // that objects may have, by wanted replicas
-  absl::flat_hash_map<uint64_t, uint64_t> excluded_;    // bits, by sequence / 64
-  std::unique_ptr<DoomedCut> doomed_;                   // null: all of them are excluded
+  ClassMap classes_;
+  // That objects may have, by wanted replicas and class.
+  std::map<std::pair<uint32_t, StorageClass>, std::set<ErasureProfile>> goals_;
+  absl::flat_hash_map<uint64_t, uint64_t> excluded_;  // bits, by sequence / 64
+  std::unique_ptr<DoomedCut> doomed_;                 // null: all of them are excluded
   uint64_t next_sequence_ = 0;
   Counts chunks_;
 };
@@ -90,7 +92,7 @@ class ChunkTally {
 // Counts the copies of a group's objects for CountCopies, a bounded number of objects per step.
 // Objects that change meanwhile are counted at most once. The sealed chunks of an unfinished write or
 // part count as an object too, since they can be committed at any time, and so does a deleted entry
-// that can be restored. Concurrency: none.
+// that can be restored. Nothing expendable counts. Concurrency: none.
 class CopyCensus {
  public:
   // Replicas on `failed` servers do not count, and their reports are not needed.

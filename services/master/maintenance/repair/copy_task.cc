@@ -15,6 +15,8 @@ absl::string_view CopyPurposeName(CopyPurpose purpose) {
       return "drain";
     case CopyPurpose::kSpread:
       return "spread over zones";
+    case CopyPurpose::kRelocate:
+      return "storage class";
   }
   return "";
 }

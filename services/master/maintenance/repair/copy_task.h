@@ -20,8 +20,8 @@
 namespace ballast::master {
 
 // Who wants a copy, for people who ask why.
-enum class CopyPurpose { kRequested, kRepair, kRebalance, kDrain, kSpread };
-inline constexpr size_t kCopyPurposes = 5;
+enum class CopyPurpose { kRequested, kRepair, kRebalance, kDrain, kSpread, kRelocate };
+inline constexpr size_t kCopyPurposes = 6;
 absl::string_view CopyPurposeName(CopyPurpose purpose);
 
 // Whose limits a copy is under (Settings: repair_*, rebalance_*).

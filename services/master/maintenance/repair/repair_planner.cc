@@ -19,8 +19,23 @@ bool HasZone(const ClusterView& view, const ChunkStatus& chunk, uint32_t zone, S
   });
 }
 
+// Whether the replicas beside `except` are in fewer zones than the chunk's home has.
+bool LacksHomeZones(const ClusterView& view, const ChunkStatus& chunk, ServerIndex except) {
+  absl::InlinedVector<uint32_t, ChunkRecord::kSlots> zones;
+  for (const ReplicaStatus& replica : chunk.replicas) {
+    if (!replica.at_hand() || replica.draining || replica.server == except) continue;
+    const uint32_t zone = view.ZoneAt(static_cast<size_t>(replica.position));
+    if (!absl::c_linear_search(zones, zone)) zones.push_back(zone);
+  }
+  return zones.size() < view.HomeZones(chunk.storage_class);
+}
+
 // True if its staying replicas could lie in more zones than they do.
 bool CouldSpread(const ClusterView& view, const ChunkStatus& chunk) {
+  if (view.classes().tier(chunk.storage_class) != 0 &&
+      !LacksHomeZones(view, chunk, ServerIndex(0))) {
+    return false;
+  }
   absl::InlinedVector<uint32_t, ChunkRecord::kSlots> zones;
   bool shared = false;
   for (const ReplicaStatus& replica : chunk.replicas) {
@@ -91,6 +106,34 @@ bool MayHold(const ChunkStatus& chunk, ServerIndex server) {
          !(chunk.stripe.has_value() && chunk.stripe->HasSiblingOn(server));
 }
 
+// Whether the replica on `from` may move to the server at `position`, in its home. It must not lose a zone that the
+// home has.
+bool MayRelocate(const ClusterView& view, const ChunkStatus& chunk, ServerIndex from,
+                 size_t position) {
+  const ServerView& server = view.at(position);
+  if (!view.IsHome(chunk.storage_class, position) || !server.TakesBack(chunk.length_bytes) ||
+      !MayHold(chunk, server.server)) {
+    return false;
+  }
+  if (chunk.placed_as_fragment()) return chunk.stripe->FitsAt(view, position);
+  return !HasZone(view, chunk, view.ZoneAt(position), from) || !LacksHomeZones(view, chunk, from);
+}
+
+// The server of a replica that can move into the chunk's home; 0 if there is none.
+ServerIndex ChooseDisplaced(const ClusterView& view, const ChunkStatus& chunk) {
+  if (chunk.CountDisplaced(view) == 0 || !view.HomeTakesBack(chunk.storage_class) ||
+      chunk.staying() != static_cast<int>(chunk.wanted_replicas) ||
+      (chunk.stripe.has_value() && chunk.stripe->dissolving())) {
+    return ServerIndex(0);
+  }
+  for (const ReplicaStatus& replica : chunk.replicas) {
+    for (size_t i = 0; replica.counts && chunk.IsDisplaced(view, replica) && i < view.size(); ++i) {
+      if (MayRelocate(view, chunk, replica.server, i)) return replica.server;
+    }
+  }
+  return ServerIndex(0);
+}
+
 struct TargetSearch {
   bool any_may = false;         // some server may take it, were it not for room and limits
   bool any_roomy = false;       // some of these has room
@@ -106,8 +149,7 @@ TargetSearch FindTargets(const ClusterView& view, const CopyLoads& loads, const 
   const CopySlots limits = slots.For(chunk);
   for (size_t i = 0; i < view.size(); ++i) {
     const ServerView& server = view.at(i);
-    if (!server.accepts || server.draining || !among(server.server) ||
-        !MayHold(chunk, server.server)) {
+    if (!server.accepts || server.draining || !among(i) || !MayHold(chunk, server.server)) {
       continue;
     }
     search.any_may = true;
@@ -142,17 +184,35 @@ bool IsCritical(const ChunkStatus& chunk) {
 
 // Within the chunk's copyset, unless only other servers have space or a new zone, or a free slot for
 // a critical chunk.
+template <typename Predicate>
 TargetSearch FindNearTargets(const ClusterView& view, const CopyLoads& loads,
-                             const CopySlots& slots, const ChunkStatus& chunk,
-                             ServerIndex leaving) {
+                             const CopySlots& slots, const ChunkStatus& chunk, ServerIndex leaving,
+                             Predicate among) {
   const NearestSets sets(view, chunk, leaving);
-  TargetSearch near =
-      FindTargets(view, loads, slots, chunk, [&](ServerIndex s) { return sets.Contain(s); });
+  TargetSearch near = FindTargets(view, loads, slots, chunk, [&](size_t position) {
+    return among(position) && sets.Contain(view.at(position).server);
+  });
   const bool hurries = near.found.empty() && IsCritical(chunk);
   if ((near.any_new_zone && !hurries) || sets.held() == 0) return near;
-  TargetSearch all = FindTargets(view, loads, slots, chunk, [](ServerIndex) { return true; });
+  TargetSearch all = FindTargets(view, loads, slots, chunk, among);
   if (hurries || all.any_new_zone || !near.any_roomy) return all;
   return near;
+}
+
+// Protection comes before the class's label.
+TargetSearch FindHomeTargets(const ClusterView& view, const CopyLoads& loads,
+                             const CopySlots& slots, const ChunkStatus& chunk,
+                             ServerIndex leaving) {
+  TargetSearch home = FindNearTargets(view, loads, slots, chunk, leaving, [&](size_t position) {
+    return view.IsHome(chunk.storage_class, position);
+  });
+  if (view.classes().tier(chunk.storage_class) == 0 || home.any_new_zone ||
+      (home.any_roomy && !chunk.placed_as_fragment() && !LacksHomeZones(view, chunk, leaving))) {
+    return home;
+  }
+  TargetSearch all =
+      FindNearTargets(view, loads, slots, chunk, leaving, [](size_t) { return true; });
+  return all.any_new_zone || !home.any_roomy ? all : home;
 }
 
 size_t Draw(const ClusterView& view, const std::vector<size_t>& positions, Rng& rng) {
@@ -207,6 +267,9 @@ Assessment Assess(const ClusterView& view, const ChunkStatus& chunk) {
   if (chunk.any_damaged()) {
     return {ChunkNeed::kDamaged, 0};
   }
+  if (ChooseDisplaced(view, chunk) != ServerIndex(0)) {
+    return {ChunkNeed::kRelocate, 0};
+  }
   if (IsMisplaced(view, chunk)) {
     return {ChunkNeed::kSpread, 0};
   }
@@ -215,6 +278,7 @@ Assessment Assess(const ClusterView& view, const ChunkStatus& chunk) {
 
 CopyPurpose PurposeOf(ChunkNeed need) {
   if (need == ChunkNeed::kGather) return CopyPurpose::kRebalance;
+  if (need == ChunkNeed::kRelocate) return CopyPurpose::kRelocate;
   if (need == ChunkNeed::kDrain || need == ChunkNeed::kUnbundle) return CopyPurpose::kDrain;
   return need == ChunkNeed::kSpread ? CopyPurpose::kSpread : CopyPurpose::kRepair;
 }
@@ -227,13 +291,19 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
   if (need == ChunkNeed::kGather) {
     const GatheringMove move = *PlanGathering(view, chunk);
     copy.trim_from = move.from;
-    targets = FindTargets(view, loads, slots, chunk,
-                          [&](ServerIndex s) { return absl::c_binary_search(move.targets, s); });
+    targets = FindTargets(view, loads, slots, chunk, [&](size_t i) {
+      return absl::c_binary_search(move.targets, view.at(i).server);
+    });
+  } else if (need == ChunkNeed::kRelocate) {
+    copy.trim_from = ChooseDisplaced(view, chunk);
+    targets = FindNearTargets(view, loads, slots, chunk, copy.trim_from, [&](size_t position) {
+      return MayRelocate(view, chunk, copy.trim_from, position);
+    });
   } else {
     copy.trim_from = need == ChunkNeed::kDrain    ? ChooseLeaving(chunk)
                      : need == ChunkNeed::kSpread ? ChooseSurplus(view, chunk)
                                                   : ServerIndex(0);
-    targets = FindNearTargets(view, loads, slots, chunk, copy.trim_from);
+    targets = FindHomeTargets(view, loads, slots, chunk, copy.trim_from);
   }
   const bool has_lost_one = chunk.at_hand() < static_cast<int>(chunk.replicas.size());
   const bool may_wait = need == ChunkNeed::kDrain || !has_lost_one || chunk.stripe.has_value();
@@ -275,8 +345,8 @@ ServerIndex ChooseLeaving(const ChunkStatus& chunk) {
 }
 
 ServerIndex ChooseSurplus(const ClusterView& view, const ChunkStatus& chunk) {
-  using Choice = std::tuple<bool, bool, int, double, ServerIndex>;
-  Choice best{false, false, 0, -1.0, ServerIndex(0)};
+  using Choice = std::tuple<bool, bool, bool, int, double, ServerIndex>;
+  Choice best{false, false, false, 0, -1.0, ServerIndex(0)};
   for (const ReplicaStatus& replica : chunk.replicas) {
     if (!replica.counts || replica.draining) {
       continue;
@@ -291,8 +361,12 @@ ServerIndex ChooseSurplus(const ClusterView& view, const ChunkStatus& chunk) {
     const bool shared = chunk.bundled() && chunk.stripe->Fragments([&](const ReplicaStatus& r) {
       return r.present() && r.server == replica.server;
     }) > 1;
-    const Choice choice{spare_zone, shared, NearestSets(view, chunk, replica.server).held(),
-                        server.fill_pct(), replica.server};
+    const Choice choice{spare_zone,
+                        shared,
+                        chunk.IsDisplaced(view, replica),
+                        NearestSets(view, chunk, replica.server).held(),
+                        server.fill_pct(),
+                        replica.server};
     best = std::max(best, choice);
   }
   return std::get<ServerIndex>(best);

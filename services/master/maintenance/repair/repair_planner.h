@@ -26,6 +26,7 @@ enum class ChunkNeed : uint8_t {
   kSpread,    // just as many as are wanted, in fewer zones than could be
   kGather,    // just as many as are wanted, but not in one copyset
   kUnbundle,  // a member of a draining bundle lacks replicas, and the bundle still protects it
+  kRelocate,  // just as many as are wanted, and one can move to the disks of its class
 };
 
 struct Assessment {
@@ -53,7 +54,8 @@ struct PlannedCopy {
 // slot; one in a zone that has none yet is preferred, then one in the chunk's copyset, even if that
 // means waiting for a slot, and among equals the chance is proportional
 // to free bytes. Only a chunk that has lost a replica is copied into a zone that has one while servers
-// in new zones are merely busy: so nothing is moved twice.
+// in new zones are merely busy: so nothing is moved twice. The target is in the chunk's home, unless only
+// other servers have room, or a zone that the home should provide.
 //   RESOURCE_EXHAUSTED / OVERLOADED         all that would do are at their limits: try again soon
 //   FAILED_PRECONDITION / TOO_FEW_SERVERS   no server may take it: every one that accepts replicas
 //                                           has it already, or there is none
@@ -66,7 +68,7 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
 ServerIndex ChooseLeaving(const ChunkStatus& chunk);
 
 // Which replica of a chunk with kTrim or kSpread goes: on the fullest server, in a zone that has
-// another one if any zone has two, and then outside the copyset of the others if any is;
+// another one if any zone has two, then outside the chunk's home, and then outside the copyset of the others;
 // ties by server number, so that two leaders choose the same. Only
 // verified replicas beside it count for safety, so the caller has them verified first. Pure.
 ServerIndex ChooseSurplus(const ClusterView& view, const ChunkStatus& chunk);

@@ -31,6 +31,8 @@ std::optional<NeedClass> ClassOf(const Assessment& assessment) {
       return NeedClass::kDrain;
     case ChunkNeed::kSpread:
       return NeedClass::kSpread;
+    case ChunkNeed::kRelocate:
+      return NeedClass::kRelocate;
     case ChunkNeed::kGather:
       return NeedClass::kGather;
     case ChunkNeed::kTrim:
@@ -96,7 +98,11 @@ void RepairQueue::Look(const ChunkWorld& world, const ShardReports& reports, Chu
     return;
   }
   ++counting_.chunks;
-  counting_.lost += assessment.need == ChunkNeed::kLost;
+  if (assessment.need == ChunkNeed::kLost) {
+    ++(chunk.IsExpendable(world.view) ? counting_.expendable_lost : counting_.lost);
+  }
+  counting_.displaced_bytes[ClassNumber(chunk.storage_class)] +=
+      uint64_t{chunk.length_bytes} * chunk.CountDisplaced(world.view);
   for (const ReplicaStatus& replica : chunk.replicas) {
     if (replica.draining) {
       Counts::Left& left = counting_.draining[replica.server];

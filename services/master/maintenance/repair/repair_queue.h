@@ -27,13 +27,14 @@ enum class NeedClass : uint8_t {
   kOneLeft = 0,  // one replica is at hand, more are wanted
   kTwoLeft = 1,
   kMoreLeft = 2,
-  kDrain = 3,    // on a server or in a bundle that is to be emptied
-  kSpread = 4,   // in fewer zones than could be
-  kDamaged = 5,  // a damaged replica beside those that are wanted
-  kSurplus = 6,  // more replicas than wanted
-  kGather = 7,   // not in one copyset
+  kDrain = 3,     // on a server or in a bundle that is to be emptied
+  kSpread = 4,    // in fewer zones than could be
+  kDamaged = 5,   // a damaged replica beside those that are wanted
+  kSurplus = 6,   // more replicas than wanted
+  kRelocate = 7,  // outside the disks of its class
+  kGather = 8,    // not in one copyset
 };
-inline constexpr size_t kNeedClasses = 8;
+inline constexpr size_t kNeedClasses = 9;
 
 // Finds the chunks that lack something and offers them by urgency.
 //
@@ -51,6 +52,8 @@ class RepairQueue {
   struct Counts {
     uint64_t chunks = 0;
     uint64_t lost = 0;
+    uint64_t expendable_lost = 0;  // not in `lost`
+    std::array<uint64_t, kStorageClasses> displaced_bytes{};
     std::array<uint64_t, kNeedClasses> needs{};
     uint64_t unsettled_shards = 0;
     // By server that drains: what still lies there, whatever else its chunks lack.

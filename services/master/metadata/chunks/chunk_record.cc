@@ -89,6 +89,7 @@ void ChunkRecord::SetFacts(const ChunkFacts& facts) {
   length_high_ = static_cast<uint16_t>(packed >> 16);
   crc_low_ = static_cast<uint16_t>(facts.crc32c.value);
   crc_high_ = static_cast<uint16_t>(facts.crc32c.value >> 16);
+  storage_class_ = static_cast<uint16_t>(facts.storage_class);
 }
 
 bool ChunkRecord::AddLogged(ServerIndex server) {

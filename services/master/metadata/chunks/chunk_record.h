@@ -11,14 +11,16 @@
 #include "common/types/chunks/erasure_profile.h"
 #include "common/types/ids.h"
 #include "common/types/limits.h"
+#include "common/types/objects/storage_class.h"
 
 namespace ballast::master {
 
-// What is true of a sealed chunk for as long as it exists; only the replicas wanted may change.
+// What is true of a sealed chunk for as long as it exists; only the replicas wanted and the class may change.
 struct ChunkFacts {
   uint32_t length_bytes = 0;  // 1..64 MiB
   Crc32c crc32c;
   uint32_t wanted_replicas = 0;  // 1..5
+  StorageClass storage_class = StorageClass::kStandard;
   friend bool operator==(const ChunkFacts&, const ChunkFacts&) = default;
 };
 
@@ -37,7 +39,7 @@ struct CodedChunk {
   StripeLayout layout;
 };
 
-// One chunk in 30 bytes: its facts and up to 7 replicas, each a server and flags.
+// One chunk in 32 bytes: its facts and up to 7 replicas, each a server and flags.
 //
 // A replica's flags are of two kinds. kLogged is durable: the replicated log says that the server
 // holds the chunk; at most 5 are logged. All others are *live view*: what this leader has heard,
@@ -62,7 +64,10 @@ class ChunkRecord {
   uint32_t length_bytes() const { return LengthAndWanted() & kLengthMask; }
   uint32_t wanted_replicas() const { return (LengthAndWanted() >> kLengthBits) & kWantedMask; }
   Crc32c crc32c() const { return Crc32c{Join(crc_low_, crc_high_)}; }
-  ChunkFacts facts() const { return {length_bytes(), crc32c(), wanted_replicas()}; }
+  StorageClass storage_class() const { return static_cast<StorageClass>(storage_class_); }
+  ChunkFacts facts() const {
+    return {length_bytes(), crc32c(), wanted_replicas(), storage_class()};
+  }
 
   // Present if the chunk is stored as fragments. It then has no replicas, and never will again.
   std::optional<StripeLayout> stripe() const;
@@ -123,11 +128,12 @@ class ChunkRecord {
   uint16_t length_high_ = 0;
   uint16_t crc_low_ = 0;
   uint16_t crc_high_ = 0;
+  uint16_t storage_class_ = 0;
   std::array<uint16_t, kSlots> servers_{};  // 0 = free slot
   std::array<uint8_t, kSlots> flags_{};
   uint8_t heat_ = 0;
 };
-static_assert(sizeof(ChunkRecord) == 30);
+static_assert(sizeof(ChunkRecord) == 32);
 
 // Which records a visit sees. Replicated chunks are always included.
 struct RecordQuery {

@@ -320,18 +320,23 @@ void ChunkTable::DecayHeat(uint64_t begin, uint64_t end, uint32_t epoch) {
   }
 }
 
-void ChunkTable::SetWanted(uint64_t begin, uint64_t end, uint32_t wanted_replicas) {
+void ChunkTable::SetWanted(uint64_t begin, uint64_t end, uint32_t wanted_replicas,
+                           std::optional<StorageClass> storage_class) {
   CHECK(wanted_replicas > 0 && wanted_replicas <= kReplicasMax);
-  const auto set = [this, wanted_replicas](uint64_t sequence, ChunkRecord& record) {
+  const auto set = [&](uint64_t sequence, ChunkRecord& record) {
     Keep(sequence, record);
     ChunkFacts facts = record.facts();
     facts.wanted_replicas = wanted_replicas;
+    facts.storage_class = storage_class.value_or(facts.storage_class);
     record.SetFacts(facts);
   };
   Visit({.begin = begin, .end = end, .coded = true, .fragments = false, .writes = true},
         [&](uint64_t sequence, ChunkRecord& record) {
           if (const auto stripe = record.stripe(); stripe.has_value() && !stripe->profile.coded()) {
             ForEach(stripe->first, stripe->end(), set);
+          } else if (stripe.has_value() && storage_class.has_value()) {
+            ForEach(stripe->first, stripe->end(),
+                    [this](uint64_t fragment, const ChunkRecord& its) { Keep(fragment, its); });
           }
           set(sequence, record);
           return true;

@@ -102,7 +102,7 @@ class ChunkTable {
   std::optional<uint64_t> ChunkOfFragment(uint64_t sequence) const;
   std::optional<CodedChunk> StripeOfFragment(uint64_t sequence) const;
   // Makes a replicated chunk a coded one. Requires: the fragments are records that are part of no stripe, have the
-  // lengths of StripeGeometry, and want one replica, or without parity as many as the chunk.
+  // lengths of StripeGeometry, and want one replica, or without parity as many as the chunk. They have its class.
   void SetStripe(uint64_t sequence, const StripeLayout& stripe);
   // The reverse: the chunk, without replicas, and its fragments become independent records.
   void ClearStripe(uint64_t sequence);
@@ -152,8 +152,9 @@ class ChunkTable {
   void DecayHeat(uint64_t begin, uint64_t end, uint32_t epoch);
 
   // Replicas wanted, 1..5, of all chunks with begin <= sequence < end. Live views stay. Fragments
-  // follow their chunk.
-  void SetWanted(uint64_t begin, uint64_t end, uint32_t wanted_replicas);
+  // follow their chunk. Without a class, each keeps its own.
+  void SetWanted(uint64_t begin, uint64_t end, uint32_t wanted_replicas,
+                 std::optional<StorageClass> storage_class = std::nullopt);
 
   // For import's proof that every chunk has exactly one owner: false if there is no such chunk, it is
   // a fragment, a bundle owns it or it was marked before. Marks are cleared by ClearMarks.

@@ -33,14 +33,15 @@ void StoreHalf(uint8_t* at, uint16_t half) { std::memcpy(at, &half, sizeof(half)
 
 // A view of a stripe's bytes:
 //
-//   entry    = length and wanted replicas u32, CRC u32, profile u8, fragment..., link to the chunk
+//   entry    = length and wanted replicas u32, CRC u32, profile u8, class u8, fragment..., link to the chunk
 //   fragment = CRC u32, server u16 (0: none), heat u6 and index into kUsualFlags u2
 //
 // The link is never 0, so PackedMap shortens nothing else.
 class StripeTable::Entry {
  public:
   static constexpr size_t kProfileAt = 8;
-  static constexpr size_t kHeaderBytes = 9;
+  static constexpr size_t kClassAt = 9;
+  static constexpr size_t kHeaderBytes = 10;
   static constexpr size_t kServerAt = 4;
   static constexpr size_t kStateAt = 6;
   static constexpr size_t kFragmentBytes = 7;
@@ -79,6 +80,7 @@ ChunkRecord StripeTable::Unpack(const Entry& entry, uint64_t sequence) {
   ChunkRecord record;
   record.length_low_ = LoadHalf(entry.header());
   record.length_high_ = LoadHalf(entry.header() + 2);
+  record.storage_class_ = entry.header()[Entry::kClassAt];
   if (!entry.HasFragment(sequence)) {
     record.crc_low_ = LoadHalf(entry.header() + 4);
     record.crc_high_ = LoadHalf(entry.header() + 6);
@@ -117,6 +119,7 @@ void StripeTable::Pack(const Entry& entry, uint64_t sequence, const ChunkRecord&
     StoreHalf(entry.header() + 2, record.length_high_);
     StoreHalf(entry.header() + 4, record.crc_low_);
     StoreHalf(entry.header() + 6, record.crc_high_);
+    entry.header()[Entry::kClassAt] = static_cast<uint8_t>(record.storage_class_);
     return;
   }
   std::array<uint8_t, 1 + ChunkRecord::kSlots* kOverflowReplicaBytes> more = {record.heat_};

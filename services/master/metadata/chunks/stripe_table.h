@@ -23,7 +23,7 @@ class StripeTable {
  public:
   size_t size() const { return stripes_.size(); }
 
-  // Requires: `chunk` has a stripe, and the fragments have the lengths and wanted replicas that follow from it.
+  // Requires: `chunk` has a stripe, and the fragments have the lengths, wanted replicas and class that follow from it.
   void Insert(uint64_t sequence, const ChunkRecord& chunk, absl::Span<const ChunkRecord> fragments);
   // Requires: it exists.
   void Erase(const CodedChunk& chunk);

@@ -18,6 +18,7 @@ namespace {
 using Access = store::OrderedStore::Access;
 
 constexpr uint64_t kDatabaseImageFormat = 1;
+constexpr uint32_t kClassShift = 2;  // above a ReplicaSource, in the image
 constexpr size_t kRecordCacheBytes = MiB(2);
 constexpr size_t kCacheEntryBytes = 96;
 // About 2,000 events. A checkpoint writes them all in one turn of the executor.
@@ -505,21 +506,33 @@ void TableCounts::Add(const ObjectRecord& record, int change) {
       counted->bytes += record.size_bytes() * change;
     }
     if (sum->second.records == 0) usage.erase(sum);
+    if (record.storage_class() != StorageClass::kStandard) {
+      const auto part =
+          class_bytes.try_emplace({std::string(bucket), record.storage_class()}).first;
+      part->second += record.size_bytes() * change;
+      if (part->second == 0) class_bytes.erase(part);
+    }
   }
   if (record.is_inline()) return;
-  const auto it = chunked.try_emplace({record.replica_source(), record.wanted_replicas()}).first;
+  const auto it = chunked.try_emplace(record.rule()).first;
   it->second += change;
   if (it->second == 0) chunked.erase(it);
 }
 
 void TableCounts::Write(VarintWriter& out) const {
   out.Number(records).Number(chunked.size());
-  for (const auto& [kind, count] : chunked)
-    out.Number(kind.first).Number(kind.second).Number(count);
-  out.Number(usage.size());
+  for (const auto& [rule, count] : chunked) {
+    out.Number(rule.source | ClassNumber(rule.storage_class) << kClassShift);
+    out.Number(rule.wanted).Number(count);
+  }
+  out.Number(usage.size() + class_bytes.size());
   const std::map<absl::string_view, TableUsage> sorted(usage.begin(), usage.end());
   for (const auto& [bucket, sum] : sorted) {
     out.Bytes(bucket).Number(sum.records).Number(sum.markers).Number(sum.bytes);
+  }
+  // No bucket has 0 records, so that marks these.
+  for (const auto& [part, bytes] : class_bytes) {
+    out.Bytes(part.first).Number(0).Number(ClassNumber(part.second)).Number(bytes);
   }
 }
 
@@ -527,15 +540,20 @@ TableCounts TableCounts::Read(VarintReader& in) {
   TableCounts counts;
   counts.records = in.Number();
   for (uint64_t left = in.Number(); left > 0 && in.ok(); --left) {
-    const auto source = static_cast<ReplicaSource>(in.Number());
-    const auto wanted = static_cast<uint32_t>(in.Number());
-    counts.chunked[{source, wanted}] = in.Number();
+    const uint64_t kind = in.Number();
+    const ReplicaRule rule{static_cast<ReplicaSource>(kind % (1 << kClassShift)),
+                           static_cast<uint32_t>(in.Number()),
+                           StorageClassNumbered(kind >> kClassShift)};
+    counts.chunked[rule] = in.Number();
   }
   for (uint64_t left = in.Number(); left > 0 && in.ok(); --left) {
-    TableUsage& sum = counts.usage[in.Bytes()];
-    sum.records = in.Number();
-    sum.markers = in.Number();
-    sum.bytes = in.Number();
+    const std::string bucket(in.Bytes());
+    const TableUsage sum{in.Number(), in.Number(), in.Number()};
+    if (sum.records == 0) {
+      counts.class_bytes[{bucket, StorageClassNumbered(sum.markers)}] = sum.bytes;
+      continue;
+    }
+    counts.usage[bucket] = sum;
     counts.bucketed.records += sum.records;
     counts.bucketed.markers += sum.markers;
     counts.bucketed.bytes += sum.bytes;

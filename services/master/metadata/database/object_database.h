@@ -42,10 +42,12 @@ struct TableCounts {
   static TableCounts Read(VarintReader& in);
 
   uint64_t records = 0;
-  // Objects that are not inline, by source and wanted replicas; no count is 0.
-  std::map<std::pair<ReplicaSource, uint32_t>, uint64_t> chunked;
+  // Objects that are not inline; no count is 0.
+  std::map<ReplicaRule, uint64_t> chunked;
   absl::flat_hash_map<std::string, TableUsage> usage;  // by bucket; none is empty
   TableUsage bucketed;                                 // the sum of `usage`
+  // The parts of the bytes in `usage` that are not STANDARD; none is 0.
+  std::map<std::pair<std::string, StorageClass>, uint64_t> class_bytes;
 };
 
 // Loads data into the store's cache, from any thread. Blocks; DATA_LOSS if the data is damaged.

@@ -19,7 +19,7 @@ inline constexpr absl::string_view kDraftsPositionSuffix("\0\xff\xff\xff\xff\xff
 // placements with fewer servers than were required when it began, so that is the lower limit.
 inline ReplicaRule RebindDraft(const DraftTable& drafts, const Draft& whole,
                                const DefaultReplicas& setting, ReplicaSource source) {
-  const ReplicaRule now{whole.replica_source, whole.wanted_replicas};
+  const ReplicaRule now = whole.rule();
   if (now.source != mlog::REPLICA_SOURCE_DEFAULT && now.source != mlog::REPLICA_SOURCE_BUCKET) {
     return now;
   }

@@ -31,6 +31,7 @@ Draft Draft::BoundTo(const mlog::Command::BeginWrite& binding) const {
   bound.wanted_replicas = binding.wanted_replicas();
   bound.required_replicas = binding.required_replicas();
   bound.replica_source = binding.replica_source();
+  bound.storage_class = StorageClassNumbered(binding.storage_class());
   return bound;
 }
 
@@ -275,6 +276,7 @@ mlog::Draft DraftTable::ToProto(const Draft& draft) {
   proto.set_key(draft.key);
   proto.set_wanted_replicas(draft.wanted_replicas);
   proto.set_replica_source(draft.replica_source);
+  proto.set_storage_class(ClassNumber(draft.storage_class));
   proto.set_required_replicas(draft.required_replicas);
   proto.set_renewed_ms(draft.renewed_ms);
   proto.set_expiry_ms(draft.expiry_ms);
@@ -320,7 +322,8 @@ bool DraftTable::Import(const mlog::Draft& proto, uint64_t allocated_mark, Chunk
   if (drafts_.size() >= kDraftsPerShardMax || !ValidateKey(proto.key()).ok() ||
       proto.required_replicas() == 0 || proto.required_replicas() > proto.wanted_replicas() ||
       proto.wanted_replicas() > kReplicasMax || !IsUploadSound(proto) ||
-      !mlog::ReplicaSource_IsValid(proto.replica_source())) {
+      !mlog::ReplicaSource_IsValid(proto.replica_source()) ||
+      proto.storage_class() >= kStorageClasses) {
     return false;
   }
   Draft fresh;
@@ -328,6 +331,7 @@ bool DraftTable::Import(const mlog::Draft& proto, uint64_t allocated_mark, Chunk
   fresh.key = proto.key();
   fresh.wanted_replicas = proto.wanted_replicas();
   fresh.replica_source = proto.replica_source();
+  fresh.storage_class = StorageClassNumbered(proto.storage_class());
   fresh.required_replicas = proto.required_replicas();
   fresh.renewed_ms = proto.renewed_ms();
   fresh.expiry_ms = proto.expiry_ms();

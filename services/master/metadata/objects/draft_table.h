@@ -41,6 +41,7 @@ class Draft {
   uint32_t wanted_replicas = 0;
   uint32_t required_replicas = 0;
   ReplicaSource replica_source = {};
+  StorageClass storage_class = StorageClass::kStandard;
   uint64_t renewed_ms = 0;  // group time
   uint64_t expiry_ms = 0;   // unrenewed for so long: may be ended
 
@@ -48,6 +49,8 @@ class Draft {
   uint32_t part_number = 0;       // of a part: 1..10000
   MetadataList metadata;          // of an upload: the object's; of a finished part: its own
   uint64_t modified_unix_ms = 0;  // when the upload was begun, or the part finished
+
+  ReplicaRule rule() const { return {replica_source, wanted_replicas, storage_class}; }
 
   // Reserved for a write that the log does not know yet. It has no key, replicas or sealed chunks.
   bool spare() const { return spare_; }

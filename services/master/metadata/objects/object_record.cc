@@ -54,6 +54,7 @@ ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
   header.key_bytes = static_cast<uint16_t>(position.size());
   header.wanted_replicas = static_cast<uint8_t>(facts.wanted_replicas);
   header.replica_source = static_cast<uint8_t>(facts.replica_source);
+  header.storage_class = static_cast<uint8_t>(facts.storage_class);
   header.is_inline = facts.is_inline;
   header.has_version_id = facts.has_version_id;
   header.in_history = facts.in_history;
@@ -125,22 +126,36 @@ absl::Span<const Run> ObjectRecord::chunks() const {
   return {reinterpret_cast<const Run*>(block_ + sizeof(Header)), header().run_count};
 }
 
-MetadataList ObjectRecord::metadata() const {
-  MetadataList list;
+template <typename Fn>
+void ObjectRecord::ForEachMetadata(const Fn& fn) const {
   const char* at = block_ + KeyOffset() + header().key_bytes + InlineBytes();
   const char* const end = at + header().metadata_bytes;
   const auto take = [&at] {
     uint32_t length;
     std::memcpy(&length, at, sizeof(length));
-    std::string text(at + sizeof(length), length);
+    const absl::string_view text(at + sizeof(length), length);
     at += sizeof(length) + length;
     return text;
   };
   while (at < end) {
-    std::string name = take();
-    list.emplace_back(std::move(name), take());
+    const absl::string_view name = take();
+    fn(name, take());
   }
+}
+
+MetadataList ObjectRecord::metadata() const {
+  MetadataList list;
+  ForEachMetadata(
+      [&list](absl::string_view name, absl::string_view value) { list.emplace_back(name, value); });
   return list;
+}
+
+StorageClass ObjectRecord::NamedClass() const {
+  StorageClass named = StorageClass::kStandard;
+  ForEachMetadata([&named](absl::string_view name, absl::string_view value) {
+    if (name == kStorageClassEntry) named = StorageClassNamed(value);
+  });
+  return named;
 }
 
 absl::string_view ObjectRecord::notes() const {
@@ -169,7 +184,8 @@ ObjectFacts ObjectRecord::ToFacts() const {
           .lock = lock(),
           .omits_value = header().omits_value,
           .has_imported_time = has_imported_time(),
-          .notes = std::string(notes())};
+          .notes = std::string(notes()),
+          .storage_class = storage_class()};
 }
 
 namespace {
@@ -230,6 +246,7 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   out.set_crc32c(record.crc32c().value);
   out.set_wanted_replicas(record.wanted_replicas());
   out.set_replica_source(record.replica_source());
+  out.set_storage_class(ClassNumber(record.storage_class()));
   out.set_modified_unix_ms(record.modified_unix_ms());
   ToProtos(record.metadata(), *out.mutable_metadata());
   out.set_is_inline(record.is_inline());
@@ -304,6 +321,7 @@ absl::StatusOr<ObjectRecord> ObjectCodec::Decode(absl::string_view position, boo
   facts_.inline_data.swap(*proto_.mutable_inline_data());
   facts_.wanted_replicas = proto_.wanted_replicas();
   facts_.replica_source = proto_.replica_source();
+  facts_.storage_class = StorageClassNumbered(proto_.storage_class());
   facts_.has_version_id = proto_.has_version_id();
   facts_.in_history = in_history;
   facts_.is_delete_marker = proto_.is_delete_marker();

@@ -70,8 +70,9 @@ struct ObjectFacts {
   bool has_imported_time = false;  // a client chose modified_unix_ms
   // Of a new entry, and not stored: when the previous one becomes noncurrent.
   uint64_t supersedes_unix_ms = 0;
-  bool needs_unique_id = false;  // likewise
-  std::string notes = "";        // a serialized master_log.EntryNotes
+  bool needs_unique_id = false;                          // likewise
+  std::string notes = "";                                // a serialized master_log.EntryNotes
+  StorageClass storage_class = StorageClass::kStandard;  // chunked: in which it is stored
 };
 
 // Where an entry is in a version table: behind its key, and behind the key's newer entries.
@@ -80,7 +81,7 @@ std::string VersionPosition(absl::string_view key, Generation generation);
 // The key of such a position.
 absl::string_view KeyOfVersionPosition(absl::string_view position);
 
-// One generation of an object: immutable but for the replicas wanted, packed into a single block of
+// One generation of an object: immutable but for its ReplicaRule, packed into a single block of
 // memory (some 50 bytes beside key and value), since a shard may hold millions.
 class ObjectRecord {
  public:
@@ -105,6 +106,10 @@ class ObjectRecord {
   ReplicaSource replica_source() const {
     return static_cast<ReplicaSource>(header().replica_source);
   }
+  StorageClass storage_class() const { return static_cast<StorageClass>(header().storage_class); }
+  ReplicaRule rule() const { return {replica_source(), wanted_replicas(), storage_class()}; }
+  // The class that its metadata name.
+  StorageClass NamedClass() const;
   absl::string_view inline_data() const;
   // Of a record that is not from a listing: its inline value was in a damaged block.
   bool value_lost() const { return InlineBytes() == 0 && is_inline() && size_bytes() > 0; }
@@ -142,8 +147,9 @@ class ObjectRecord {
     uint32_t run_count;
     uint32_t metadata_bytes;
     uint16_t key_bytes;
-    uint8_t wanted_replicas : 4;
-    uint8_t replica_source : 4;
+    uint8_t wanted_replicas : 3;
+    uint8_t replica_source : 2;
+    uint8_t storage_class : 3;
     bool is_inline : 1;
     bool has_version_id : 1;
     bool in_history : 1;
@@ -153,11 +159,15 @@ class ObjectRecord {
     bool has_imported_time : 1;
     bool has_notes : 1;
   };
+  static_assert(kStorageClasses <= 8 && v1::master_log::ReplicaSource_MAX < 4);
   struct Trailer {
     uint64_t noncurrent_unix_ms = 0;
     VersionLock lock;
   };
   Trailer trailer() const;
+  // fn(name, value) for each entry.
+  template <typename Fn>
+  void ForEachMetadata(const Fn& fn) const;
   const Header& header() const { return *reinterpret_cast<const Header*>(block_); }
   size_t InlineBytes() const { return is_inline() && !header().omits_value ? size_bytes() : 0; }
   size_t KeyOffset() const { return sizeof(Header) + header().run_count * sizeof(Run); }

@@ -86,12 +86,7 @@ bool ObjectTable::Erase(absl::string_view key) {
   return erased.has_value();
 }
 
-bool ObjectTable::SetWanted(absl::string_view key, uint32_t wanted_replicas) {
-  const ObjectRecord* const record = Find(key);
-  return record != nullptr && SetWanted(key, wanted_replicas, record->replica_source());
-}
-
-bool ObjectTable::SetWanted(absl::string_view key, uint32_t wanted_replicas, ReplicaSource source) {
+bool ObjectTable::SetRule(absl::string_view key, const ReplicaRule& rule) {
   Keep(key);
   const ObjectRecord* const record = Find(key);
   if (record == nullptr) return false;
@@ -99,8 +94,9 @@ bool ObjectTable::SetWanted(absl::string_view key, uint32_t wanted_replicas, Rep
   state_->counts.Add(*record, -1);
   // The order is by key, so what else a record says may change in its place.
   auto& header = *reinterpret_cast<ObjectRecord::Header*>(record->block_);
-  header.wanted_replicas = static_cast<uint8_t>(wanted_replicas);
-  header.replica_source = static_cast<uint8_t>(source);
+  header.wanted_replicas = static_cast<uint8_t>(rule.wanted);
+  header.replica_source = static_cast<uint8_t>(rule.source);
+  header.storage_class = static_cast<uint8_t>(rule.storage_class);
   state_->counts.Add(*record, 1);
   if (database() != nullptr) database()->Write(id(), record->Copy());
   return true;
@@ -113,8 +109,8 @@ TableUsage ObjectTable::UsageOf(absl::string_view bucket) const {
 
 uint64_t ObjectTable::CountChangedBy(const DefaultReplicas& setting) const {
   uint64_t changed = 0;
-  for (const auto& [kind, count] : state_->counts.chunked) {
-    if (setting.For(kind.first, kind.second) != kind.second) changed += count;
+  for (const auto& [rule, count] : state_->counts.chunked) {
+    if (setting.For(rule.source, rule.wanted) != rule.wanted) changed += count;
   }
   return changed;
 }

@@ -52,9 +52,8 @@ class ObjectTable {
   // Removes; false if there was none.
   bool Erase(absl::string_view key);
 
-  // Changes the replicas wanted of an object that is not inline; false if there is no such object.
-  bool SetWanted(absl::string_view key, uint32_t wanted_replicas);
-  bool SetWanted(absl::string_view key, uint32_t wanted_replicas, ReplicaSource source);
+  // Changes the rule of an object that is not inline; false if there is no such object.
+  bool SetRule(absl::string_view key, const ReplicaRule& rule);
 
   // All three take constant time.
   TableUsage UsageOf(absl::string_view bucket) const;

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <algorithm>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 
+#include "common/types/objects/storage_class.h"
 #include "protos/internal/master_log.pb.h"
 
 // How objects follow the setting default_replicas. Part of the log's meaning: never to be changed.
@@ -16,12 +18,14 @@ using ReplicaSource = v1::master_log::ReplicaSource;
 // Keys in one FollowDefaultReplicas command.
 inline constexpr size_t kFollowKeysMax = 256;
 
-// How many replicas an object wants, and why.
+// How many replicas an object wants, why, and in which class. The source BUCKET also stands for the protection of
+// that class.
 struct ReplicaRule {
   ReplicaSource source = {};
   uint32_t wanted = 0;
+  StorageClass storage_class = StorageClass::kStandard;
 
-  friend bool operator==(const ReplicaRule&, const ReplicaRule&) = default;
+  friend auto operator<=>(const ReplicaRule&, const ReplicaRule&) = default;
 };
 
 // The setting, as it applies to one shard.
@@ -43,8 +47,8 @@ struct DefaultReplicas {
   ReplicaRule Rebind(const ReplicaRule& now, ReplicaSource source) const {
     const bool follows = now.source == v1::master_log::REPLICA_SOURCE_DEFAULT ||
                          now.source == v1::master_log::REPLICA_SOURCE_BUCKET;
-    if (!follows) return {now.source, For(now.source, now.wanted)};
-    return {source, For(v1::master_log::REPLICA_SOURCE_DEFAULT, now.wanted)};
+    if (!follows) return {now.source, For(now.source, now.wanted), now.storage_class};
+    return {source, For(v1::master_log::REPLICA_SOURCE_DEFAULT, now.wanted), now.storage_class};
   }
 };
 

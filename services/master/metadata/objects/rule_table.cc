@@ -307,7 +307,7 @@ absl::Status CheckFenceRules(const mlog::BucketRules& rules) {
 }  // namespace
 
 bool RemovesRules(const mlog::BucketRules& rules) {
-  if (rules.has_encrypted()) return false;
+  if (rules.has_encrypted() || rules.has_storage_class()) return false;
   return rules.versioning() == mlog::VERSIONING_UNSPECIFIED && !rules.has_notifications() &&
          !rules.has_undo() && !rules.has_snapshots() && !rules.has_replication() &&
          !rules.has_compression() && !rules.has_fence();

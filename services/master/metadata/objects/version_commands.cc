@@ -7,6 +7,7 @@
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/events.h"
 #include "common/types/objects/forks.h"
+#include "common/types/objects/storage_class.h"
 #include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/results.h"
 
@@ -148,6 +149,9 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
   if (request.rules().has_fence()) CopyWriteFence(request.rules().fence(), *rules.mutable_fence());
   if (request.rules().has_compression()) {
     rules.set_compression(static_cast<uint32_t>(request.rules().compression()));
+  }
+  if (request.rules().has_storage_class()) {
+    rules.set_storage_class(ClassNumber(StorageClassNamed(request.rules().storage_class())));
   }
   if (request.rules().has_encrypted()) rules.set_encrypted(request.rules().encrypted());
   if (!request.rules().has_notifications()) return rules;

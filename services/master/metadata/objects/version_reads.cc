@@ -154,6 +154,12 @@ std::vector<v1::BucketUsage> UsageOf(const MasterMachine& machine,
   for (const std::string& bucket : buckets) sums.try_emplace(bucket);
   // Walks the smaller side, since most shards have nothing of a small bucket.
   const auto add = [&sums](const ObjectTable& table, const auto& add_one) {
+    for (const auto& [part, bytes] : table.counts().class_bytes) {
+      const auto sum = sums.find(part.first);
+      if (sum == sums.end()) continue;
+      sum->second.mutable_class_bytes()->Resize(kStorageClasses, 0);
+      (*sum->second.mutable_class_bytes())[static_cast<int>(part.second)] += bytes;
+    }
     if (table.counts().usage.size() > sums.size()) {
       for (auto& [bucket, sum] : sums) add_one(table.UsageOf(bucket), sum);
       return;

@@ -49,9 +49,8 @@ void VersionTable::Erase(const ObjectRecord& record) {
   records_.Erase(record.position());
 }
 
-void VersionTable::SetWanted(const ObjectRecord& record, uint32_t wanted_replicas,
-                             ReplicaSource source) {
-  records_.SetWanted(record.position(), wanted_replicas, source);
+void VersionTable::SetRule(const ObjectRecord& record, const ReplicaRule& rule) {
+  records_.SetRule(record.position(), rule);
 }
 
 }  // namespace ballast::master

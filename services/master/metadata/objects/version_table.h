@@ -45,7 +45,7 @@ class VersionTable {
   void Put(ObjectFacts facts);
   // Requires: a record of this table.
   void Erase(const ObjectRecord& record);
-  void SetWanted(const ObjectRecord& record, uint32_t wanted_replicas, ReplicaSource source);
+  void SetRule(const ObjectRecord& record, const ReplicaRule& rule);
 
  private:
   friend class Shard;  // for checkpoints

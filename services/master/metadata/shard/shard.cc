@@ -76,6 +76,7 @@ mlog::Result Shard::ApplyAnyway(const mlog::Command& command, uint64_t now_ms, u
   command_ = &command;
   command_unix_ms_ = WallClockOf(command);
   if (!NeedsRequest(command.op_case())) return Execute(command, now_ms);
+  if (command.delete_object().lost()) return ExecuteOnKey(command, now_ms);
   if (!command.has_request() || ChunkHandle(command.request().session_id()).shard() != id_) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "request.session_id is not of the key's shard");
   }

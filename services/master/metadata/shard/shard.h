@@ -398,7 +398,7 @@ class Shard {
   void EndParts(DraftId upload);
   mlog::Result SetReplication(const mlog::Command& command);
   mlog::Result FollowDefaultReplicas(const mlog::Command::FollowDefaultReplicas& op);
-  void SetWanted(const ObjectRecord& object, uint32_t wanted_replicas, ReplicaSource source);
+  void SetRule(const ObjectRecord& object, const ReplicaRule& rule);
   ReplicaSource SourceOnCommit(const Draft& draft, const mlog::Command::Commit& op) const;
   mlog::Result UpdateLocations(const mlog::Command::UpdateLocations& op);
   mlog::Result Trim(const mlog::Command::Trim& op);

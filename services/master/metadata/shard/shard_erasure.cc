@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <bit>
 #include <set>
 
 #include "absl/algorithm/container.h"
@@ -118,6 +119,10 @@ mlog::Result Shard::ConvertChunk(const mlog::Command::ConvertChunk& op) {
   } else if (observer_ != nullptr) {
     observer_->OnChunkRemoved(handle, *chunk);
   }
+  if (op.has_storage_class()) {
+    chunks_.SetWanted(sequence, sequence + 1, chunk->wanted_replicas(),
+                      StorageClassNumbered(op.storage_class()));
+  }
   AddFragments(sequence, op.stripe());
   if (trims_.RemoveChunk(sequence) && observer_ != nullptr) observer_->OnTrimsChanged(handle);
   return {};
@@ -148,7 +153,7 @@ void Shard::AddFragments(uint64_t sequence, const mlog::SealedStripe& stripe) {
   for (uint32_t i = 0; i < layout.profile.fragments(); ++i) {
     const ChunkFacts facts{static_cast<uint32_t>(geometry.FragmentBytes(i)),
                            Crc32c{stripe.crc32c(static_cast<int>(i))},
-                           coded ? 1 : chunk.wanted_replicas};
+                           coded ? 1 : chunk.wanted_replicas, chunk.storage_class};
     ServerList holders(servers.begin() + i, coded ? servers.begin() + i + 1 : servers.end());
     if (holders.front() == ServerIndex(0)) holders.clear();
     ChunkRecord& record = chunks_.Insert(layout.first + i, facts, holders);
@@ -272,10 +277,12 @@ mlog::Result Shard::FormBundle(const FormOp& op) {
 
 void Shard::AddBundle(const Bundle& bundle, const FormOp& op) {
   absl::InlinedVector<uint64_t, kFragmentsMax> added;
+  const StorageClass storage_class =
+      chunks_.Get(bundle.piece(std::countr_one(bundle.dead_mask)))->storage_class();
   for (int i = 0; i < op.length_bytes_size(); ++i) {
     if (bundle.IsLiveMember(i)) continue;
     chunks_.Insert(added.emplace_back(bundle.piece(i)),
-                   {op.length_bytes(i), Crc32c{op.crc32c(i)}, 1},
+                   {op.length_bytes(i), Crc32c{op.crc32c(i)}, 1, storage_class},
                    {ServerIndex(op.server_indexes(i))});
   }
   chunks_.SetBundle(bundle);

@@ -97,6 +97,7 @@ absl::StatusOr<Shard::Restorable> Shard::FindRestorable(const mlog::RestoreDelet
   facts.omits_value = entry->value_lost();
   facts.wanted_replicas = entry->wanted_replicas();
   facts.replica_source = entry->replica_source();
+  facts.storage_class = entry->storage_class();
   facts.metadata = entry->metadata();
   facts.notes = NotesWithParts(NotesOf(*entry).part_digests());
   facts.has_imported_time = IsKeptId(PublicIdOf(*entry));  // so that it gets its id back

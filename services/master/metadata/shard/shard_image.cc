@@ -181,6 +181,7 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
   absl::StatusOr<MetadataList> metadata = CheckedMetadata(proto.metadata());
   if (!metadata.ok()) return false;
   if (!mlog::ReplicaSource_IsValid(proto.replica_source())) return false;
+  if (proto.storage_class() >= (proto.is_inline() ? 1 : kStorageClasses)) return false;
   if (proto.is_inline()) {
     if (proto.size_bytes() > InlineLimitOf(proto.key()) ||
         (!LacksValue(proto) && (proto.inline_data().size() != proto.size_bytes() ||
@@ -204,6 +205,7 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
   facts.omits_value = LacksValue(proto);
   facts.wanted_replicas = proto.wanted_replicas();
   facts.replica_source = proto.replica_source();
+  facts.storage_class = StorageClassNumbered(proto.storage_class());
   uint64_t count = 0;
   for (const mlog::Run& run : proto.chunks()) {
     if (run.count() == 0 || run.count() > kChunksPerObjectMax - count) return false;

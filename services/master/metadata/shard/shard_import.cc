@@ -23,12 +23,15 @@ bool ChunkImport::ImportPage(const mlog::ChunkPage& page) {
       first > shard_.allocated_mark_ ||
       static_cast<uint64_t>(count) - 1 > shard_.allocated_mark_ - first ||
       page.crc32c_size() != count || page.wanted_replicas_size() != count ||
-      page.server_count_size() != count) {
+      page.server_count_size() != count || page.storage_class_size() > count) {
     return false;
   }
   int at = 0;  // in server_indexes
   for (int i = 0; i < count; ++i) {
-    const ChunkFacts facts{page.length_bytes(i), Crc32c{page.crc32c(i)}, page.wanted_replicas(i)};
+    const uint32_t storage_class = i < page.storage_class_size() ? page.storage_class(i) : 0;
+    if (storage_class >= kStorageClasses) return false;
+    const ChunkFacts facts{page.length_bytes(i), Crc32c{page.crc32c(i)}, page.wanted_replicas(i),
+                           StorageClassNumbered(storage_class)};
     const uint32_t server_count = page.server_count(i);
     if (server_count > kReplicasMax ||
         server_count > static_cast<uint32_t>(page.server_indexes_size() - at)) {
@@ -79,6 +82,7 @@ bool ChunkImport::LinkStripes(uint64_t end) {
       if (!fragment || stripe.first + i == sequence || table.ChunkOfFragment(stripe.first + i) ||
           table.ContentOf(stripe.first + i) ||
           fragment->length_bytes() != geometry.FragmentBytes(i) ||
+          fragment->storage_class() != chunk.storage_class() ||
           fragment->wanted_replicas() != (stripe.profile.coded() ? 1 : chunk.wanted_replicas())) {
         return false;
       }

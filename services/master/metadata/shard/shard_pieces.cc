@@ -193,6 +193,10 @@ void ShardPieces::AppendChunk(uint64_t sequence, const ChunkRecord& chunk) {
   page.add_wanted_replicas(chunk.wanted_replicas());
   page.add_server_count(static_cast<uint32_t>(servers.size()));
   for (ServerIndex server : servers) page.add_server_indexes(server.value());
+  if (chunk.storage_class() != StorageClass::kStandard) {
+    page.mutable_storage_class()->Resize(page.length_bytes_size() - 1, 0);
+    page.add_storage_class(ClassNumber(chunk.storage_class()));
+  }
   const std::optional<ChunkContent> content = chunks_->ContentOf(sequence);
   if (content.has_value() || !page.content_bytes().empty()) {
     page.mutable_content_bytes()->Resize(page.length_bytes_size() - 1, 0);

@@ -207,7 +207,7 @@ class Shard::Reconciler {
       facts.wanted_replicas = std::max(facts.wanted_replicas, record.wanted_replicas());
     }
     for (const Run& run : facts.chunks) {
-      shard_.chunks_.SetWanted(run.first, run.end(), facts.wanted_replicas);
+      shard_.chunks_.SetWanted(run.first, run.end(), facts.wanted_replicas, facts.storage_class);
     }
     objects_.Put(ObjectRecord(facts));
   }

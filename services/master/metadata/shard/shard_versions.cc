@@ -526,7 +526,8 @@ mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {
   const bool immutable = object->version_id() != 0 || object->in_history() ||
                          object->lock() != VersionLock{} ||
                          (rules != nullptr && rules->versioning() == mlog::VERSIONING_ENABLED);
-  if (immutable && !ChangesOnlyTagsOrAcl(op)) {
+  const bool transition = op.transition() && SetsOnlyStorageClass(op);
+  if (immutable && !transition && !ChangesOnlyTagsOrAcl(op)) {
     return Refusal(v1::REASON_VERSION_IMMUTABLE,
                    "only the tags and the ACL of a version can change; write a new version");
   }
@@ -539,14 +540,19 @@ mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {
   absl::StatusOr<MetadataList> metadata = MergedMetadata(std::move(facts.metadata), op.metadata());
   if (!metadata.ok()) return Refusal(metadata.status());
   facts.metadata = *std::move(metadata);
-  if (absl::Status status = KeepForForks(*object, facts); !status.ok()) return Refusal(status);
+  if (!transition) {
+    if (absl::Status status = KeepForForks(*object, facts); !status.ok()) return Refusal(status);
+  }
   if (op.has_modified_unix_ms() && command.has_undo()) {
     mlog::EntryNotes notes = NotesOf(*object);
     if (notes.first_modified_unix_ms() == 0)
       notes.set_first_modified_unix_ms(facts.modified_unix_ms);
     facts.notes = notes.SerializeAsString();
   }
-  QueueChange(facts, /*rewritten=*/!ChangesOnlyTagsOrAcl(op));
+  if (!transition) QueueChange(facts, /*rewritten=*/!ChangesOnlyTagsOrAcl(op));
+  if (observer_ != nullptr && !facts.chunks.empty() && !ChangesOnlyTagsOrAcl(op)) {
+    observer_->OnObjectChanged(id_, facts.key, facts.generation);
+  }
   if (op.has_modified_unix_ms()) {
     facts.modified_unix_ms = std::max(op.modified_unix_ms(), facts.modified_unix_ms + 1);
   }

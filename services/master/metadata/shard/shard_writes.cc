@@ -29,6 +29,7 @@ Draft NewDraft(DraftId id, const Op& op, uint64_t now_ms) {
   draft.key = op.key();
   draft.wanted_replicas = op.wanted_replicas();
   draft.replica_source = op.replica_source();
+  draft.storage_class = StorageClassNumbered(op.storage_class());
   draft.required_replicas = op.required_replicas();
   draft.renewed_ms = now_ms;
   draft.expiry_ms = op.expiry_ms();
@@ -136,6 +137,7 @@ mlog::Result Shard::BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now
     fresh.upload = upload->id;
     fresh.part_number = op.part_number();
     fresh.wanted_replicas = upload->wanted_replicas;
+    fresh.storage_class = upload->storage_class;
     fresh.required_replicas = upload->required_replicas;
     drafts_.Renew(*upload, now_ms);
   }
@@ -262,7 +264,8 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
   if (bound.has_value()) draft = &drafts_.Bind(*std::move(bound));
   for (const auto& [position, chunk] : fresh) {
     const ChunkHandle handle(chunk->handle());
-    const ChunkFacts facts{chunk->length_bytes(), Crc32c{chunk->crc32c()}, draft->wanted_replicas};
+    const ChunkFacts facts{chunk->length_bytes(), Crc32c{chunk->crc32c()}, draft->wanted_replicas,
+                           draft->storage_class};
     const ServerList servers(chunk->server_indexes().begin(), chunk->server_indexes().end());
     ChunkRecord& record = chunks_.Insert(handle.sequence(), facts, servers);
     if (const auto content = SealedContent(*chunk)) chunks_.SetContent(handle.sequence(), *content);
@@ -301,6 +304,7 @@ mlog::Result Shard::Commit(const mlog::Command& command, uint64_t now_ms) {
   facts.modified_unix_ms = op.modified_unix_ms();
   facts.wanted_replicas = draft->wanted_replicas;
   facts.replica_source = SourceOnCommit(*draft, op);
+  facts.storage_class = draft->storage_class;
   facts.chunks = draft->PrefixRuns();
   facts.metadata = *std::move(metadata);
   if (absl::Status status = PrepareEntry(command.version(), facts); !status.ok()) {
@@ -342,7 +346,7 @@ mlog::Result Shard::SetReplication(const mlog::Command& command) {
                       /*bypass_governance=*/false);
     if (!unlocked.ok()) return Refusal(unlocked);
   }
-  SetWanted(*object, op.wanted_replicas(), op.replica_source());
+  SetRule(*object, {op.replica_source(), op.wanted_replicas(), object->storage_class()});
   return {};
 }
 
@@ -363,10 +367,21 @@ mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultRepl
   followed_registry_version_ = std::max(followed_registry_version_, op.registry_version());
   const auto follow = [&](const ObjectRecord* object) {
     if (object == nullptr) return;
-    const ReplicaRule now{object->replica_source(), object->wanted_replicas()};
-    const ReplicaRule next = rebinds ? setting.Rebind(now, op.new_source())
-                                     : ReplicaRule{now.source, setting.For(now.source, now.wanted)};
-    if (next != now) SetWanted(*object, next.wanted, next.source);
+    ReplicaRule next = object->rule();
+    if (rebinds) {
+      next = setting.Rebind(next, op.new_source());
+    } else {
+      next.wanted = setting.For(next.source, next.wanted);
+    }
+    if (op.has_storage_class()) {
+      next.storage_class = StorageClassNumbered(op.storage_class());
+      // The key may have another object by now.
+      if (object->is_inline() || (next.storage_class != StorageClass::kStandard &&
+                                  next.storage_class != object->NamedClass())) {
+        return;
+      }
+    }
+    if (next != object->rule()) SetRule(*object, next);
   };
   for (const std::string& key : op.keys()) follow(objects_.Find(key));
   for (const std::string& position : op.versions()) follow(versions_.records().Find(position));
@@ -386,13 +401,16 @@ mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultRepl
   return {};
 }
 
-void Shard::SetWanted(const ObjectRecord& object, uint32_t wanted_replicas, ReplicaSource source) {
+void Shard::SetRule(const ObjectRecord& object, const ReplicaRule& rule) {
+  // Chunks that were converted ahead of their object keep their class until it follows.
+  std::optional<StorageClass> changed;
+  if (rule.storage_class != object.storage_class()) changed = rule.storage_class;
   for (const Run& run : object.chunks()) {
-    chunks_.SetWanted(run.first, run.end(), wanted_replicas);
+    chunks_.SetWanted(run.first, run.end(), rule.wanted, changed);
   }
   if (observer_ != nullptr) observer_->OnObjectChanged(id_, object.key(), object.generation());
-  if (object.in_history()) return versions_.SetWanted(object, wanted_replicas, source);
-  objects_.SetWanted(object.key(), wanted_replicas, source);
+  if (object.in_history()) return versions_.SetRule(object, rule);
+  objects_.SetRule(object.key(), rule);
 }
 
 void Shard::EndDraft(DraftId id, bool keep_chunks) {
@@ -481,6 +499,7 @@ mlog::Result Shard::CommitUpload(const Draft& upload, const mlog::Command& comma
   facts.modified_unix_ms = op.modified_unix_ms();
   facts.wanted_replicas = upload.wanted_replicas;
   facts.replica_source = upload.replica_source;
+  facts.storage_class = upload.storage_class;
   facts.notes = NotesWithParts(op.part_digests());
   facts.metadata = *std::move(metadata);
   if (absl::Status status = PrepareEntry(command.version(), facts); !status.ok()) {

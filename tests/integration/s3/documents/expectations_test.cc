@@ -42,12 +42,12 @@ TEST_F(ClientExpectationTest, OpenTofuReadsBackTheMinimumSizeOfTransitions) {
   EXPECT_THAT(root_.Put(target, rules, {{minimum, "small"}}), HasStatus(400));
 }
 
-TEST_F(ClientExpectationTest, ATransitionOfVersionsIsRefusedUnlessTheRuleHasItAlready) {
+TEST_F(ClientExpectationTest, ATransitionToATierIsRefusedUnlessTheRuleHasItAlready) {
   const std::string transition =
       "<NoncurrentVersionTransition><NoncurrentDays>1</NoncurrentDays>"
-      "<StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition>";
+      "<StorageClass>WARM-TIER</StorageClass></NoncurrentVersionTransition>";
   const std::string rules = LifecycleOf({kNineDaysRule + transition});
-  EXPECT_THAT(root_.Put(bucket_ + "?lifecycle", rules), HasStatus(501));
+  EXPECT_THAT(root_.Put(bucket_ + "?lifecycle", rules), IsS3Error(400, "InvalidStorageClass"));
   const std::string body = client::DecodeEnvelope(ReadBucketRecord(store_, bucket_)).value().body;
   Json record = Json::parse(body);
   record["lifecycle"] = rules;

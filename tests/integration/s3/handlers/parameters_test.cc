@@ -211,11 +211,6 @@ TEST_F(ParametersTest, WhatIsNotImplementedIsRefusedAndHarmsNothing) {
                         "<VersioningConfiguration><Status>Enabled</Status>"
                         "<MfaDelete>Enabled</MfaDelete></VersioningConfiguration>"),
               IsS3Error(501, "NotImplemented"));
-  EXPECT_THAT(root_.Put(bucket_ + "?lifecycle",
-                        LifecycleXml("<Status>Enabled</Status><Transition><Days>1</Days>"
-                                     "<StorageClass>GLACIER</StorageClass></Transition>"
-                                     "<Filter><Prefix></Prefix></Filter>")),
-              IsS3Error(501, "NotImplemented"));
   EXPECT_EQ(Read("k"), "v");
 }
 

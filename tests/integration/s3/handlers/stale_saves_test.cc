@@ -227,6 +227,8 @@ std::vector<Save> AdminSaves(TestStore& store, const std::string& bucket) {
       {"SetBucketLimits", read_bucket, of_bucket, limit(5000), limit(6000)},
       {"SetBucketCompression", read_bucket, of_bucket, one("compression", "on"),
        one("compression", "off")},
+      {"SetBucketClass", read_bucket, of_bucket, one("storage_class", "GLACIER"),
+       one("storage_class", "STANDARD")},
       {"SetUndoWindow", reader("GetBucket", of_bucket, "/undo"), of_bucket, one("window", "30d"),
        one("window", "0")},
       {"SetPolicy", read_policy(of_bucket), of_bucket, policy("Deny", anyone),

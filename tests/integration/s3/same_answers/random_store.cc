@@ -173,6 +173,7 @@ void RandomStore::ChangeBucket(const std::string& bucket) {
   if (rng_.OneIn(3)) store_.Admin("SetUndoWindow", {{"bucket", bucket}, {"window", "2d"}});
   if (bucket == "published") {
     store_.Admin("SetBucketCompression", {{"bucket", bucket}, {"compression", "off"}});
+    store_.Admin("SetBucketClass", {{"bucket", bucket}, {"storage_class", "STANDARD_IA"}});
   }
   root_.Delete(path + "?policy").Must();
   if (!rng_.OneIn(4)) root_.Put(path + "?policy", RandomPolicy(rng_, bucket)).Must();

@@ -34,6 +34,13 @@ TEST(DeviceIdTest, PartitionsAndVolumesOfOneDiskAreThatDisk) {
   EXPECT_EQ(UnderlyingDisk(makedev(8, 16), sys), "sdb");
   EXPECT_EQ(UnderlyingDisk(makedev(9, 0), sys), "md0");
   EXPECT_EQ(UnderlyingDisk(makedev(0, 42), sys), "0:42");
+  for (const auto& [disk, rotational] : {std::pair("sda", 1), {"sdb", 0}}) {
+    create_directories(sys / "block" / disk / "queue");
+    std::ofstream(sys / "block" / disk / "queue/rotational") << rotational << "\n";
+  }
+  EXPECT_EQ(MediaOfDisk("sda", sys), "hdd");
+  EXPECT_EQ(MediaOfDisk("sdb", sys), "ssd");
+  EXPECT_EQ(MediaOfDisk("0:42", sys), "");
   remove_all(sys);
 }
 

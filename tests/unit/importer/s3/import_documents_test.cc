@@ -99,7 +99,8 @@ TEST(ImportSettingTest, DropsOnlyTheLifecycleActionsThatBallastLacks) {
   EXPECT_THAT(lifecycle.text,
               HasSubstr("<LifecycleConfiguration><Rule><ID>old</ID><Filter><Prefix> </Prefix>"));
   EXPECT_THAT(lifecycle.text, HasSubstr("</Rule></LifecycleConfiguration>"));
-  EXPECT_THAT(lifecycle.dropped, ElementsAre("rule 'cold': Ballast has no Transition"));
+  EXPECT_THAT(lifecycle.dropped,
+              ElementsAre("rule 'cold': Transition names a class of the source"));
 }
 
 TEST(ImportSettingTest, EmptyDocumentsSetNothing) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "absl/strings/str_split.h"
 #include "services/master/fleet/write_safety.h"
 
 #include "absl/strings/str_join.h"
@@ -139,11 +140,11 @@ TEST_F(ProtectionPolicyTest, ABucketsProtectionAppliesToItsKeysOnly) {
   Add("", 0, v1::ERASURE_MODE_UNSPECIFIED);
   Add("cold", 1, v1::ERASURE_MODE_AUTO);
   const ProtectionPolicy policy(settings_, EqualDisks(1, 6));
-  EXPECT_EQ(policy.BucketReplicas("cold/k"), 2u);
+  EXPECT_EQ(policy.OwnReplicas("cold/k"), 2u);
   EXPECT_EQ(policy.ProfileOfBucket("cold").ToString(), "4+1");
   EXPECT_EQ(ProfileFor(6, "cold/k", 2), "4+1");
   for (const char* key : {"cold", "colder/k", "warm/cold/k", "/k"}) {
-    EXPECT_EQ(policy.BucketReplicas(key), std::nullopt) << key;
+    EXPECT_EQ(policy.OwnReplicas(key), std::nullopt) << key;
     EXPECT_EQ(ProfileFor(6, key, 3), "1+0") << key;
   }
 }
@@ -160,6 +161,43 @@ TEST_F(ProtectionPolicyTest, FragmentsAreSpreadAsEvenlyAsTheDomainsAllow) {
             "it takes 6 working disks with free space");
   EXPECT_EQ(ProtectionPolicy(settings_, EqualDisks(3, 4)).DescribePlacement({4, 2}),
             "it takes 6 working disks with free space, at most 2 of them in one machine or zone");
+}
+
+// Each word of `disks` is a disk's zone, a letter, and then its label. STANDARD is on "ssd".
+v1::Registry LabelledRegistry(absl::string_view disks, uint32_t replicas) {
+  v1::Registry registry;
+  registry.mutable_settings()->set_default_replicas(replicas);
+  for (const absl::string_view word : absl::StrSplit(disks, ' ')) {
+    v1::RegisteredServer& server = *registry.add_servers();
+    server.set_state(v1::SERVER_STATE_ACTIVE);
+    server.set_zone(std::string(word.substr(0, 1)));
+    server.set_media(std::string(word.substr(1)));
+  }
+  v1::ClassRule& rule = *registry.mutable_settings()->add_classes();
+  rule.set_name("STANDARD");
+  rule.set_label("ssd");
+  return registry;
+}
+
+TEST(ClassMapTest, AClassKeepsToItsLabelOnlyIfThoseDisksCanProtectIt) {
+  const auto keeps = [](absl::string_view disks, uint32_t replicas) {
+    const ClassMap classes(LabelledRegistry(disks, replicas));
+    EXPECT_EQ(classes.tier(StorageClass::kGlacier), classes.tier(StorageClass::kStandard));
+    EXPECT_TRUE(classes.IsHome(StorageClass::kStandard, classes.TierOfLabel("ssd")));
+    return !classes.IsHome(StorageClass::kStandard, classes.TierOfLabel("hdd"));
+  };
+  EXPECT_TRUE(keeps("assd assd ahdd", 2));
+  EXPECT_FALSE(keeps("assd assd ahdd", 3));
+  EXPECT_FALSE(keeps("assd assd bhdd chdd", 2)) << "it would not survive the machine";
+  EXPECT_TRUE(keeps("assd bssd bhdd chdd", 2));
+}
+
+TEST(ClassMapTest, AnOperatorsLabelReplacesTheKernels) {
+  v1::Registry registry = LabelledRegistry("assd ahdd", 2);
+  EXPECT_EQ(WhyClassLacksDisks(registry, registry.settings().classes(0)),
+            "STANDARD needs 2 disks with the label ssd to survive 1, and the store has 1");
+  registry.mutable_servers(1)->set_label("ssd");
+  EXPECT_EQ(WhyClassLacksDisks(registry, registry.settings().classes(0)), "");
 }
 
 }  // namespace

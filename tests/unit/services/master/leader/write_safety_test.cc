@@ -39,7 +39,7 @@ class WriteSafetyTest : public HealingTest {
     avoid(remembered);
     *request.mutable_remembered_server_ids() = request.avoid_server_ids();
     avoid(failed);
-    const auto placed = leader().PlaceChunks(ToPlacement(request, 3, 1));
+    const auto placed = leader().PlaceChunks(ToPlacement(request, {{}, 3}, 1));
     if (ReasonOf(placed.status()) == v1::REASON_NOT_READY) return "wait";
     std::string machines;
     for (const auto& location : placed.value()[0]) machines += zones_[location.server_index()];

@@ -65,6 +65,60 @@ constexpr char kOneDay[] = "<Expiration><Days>1</Days></Expiration>";
 constexpr char kSoleMarkers[] =
     "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>";
 
+// The transitions at the midnight that begins `day`, of entries that have 128 KiB and `more_bytes`.
+std::string Transitions(const std::string& rule, std::vector<v1::ObjectInfo> entries, int day,
+                        int more_bytes = 0) {
+  ExpiryPlanner planner(ParseLifecycle(Document(rule)),
+                        absl::FromUnixMillis(day * static_cast<int64_t>(kDayMs)));
+  std::vector<client::Deletion> deletions;
+  for (v1::ObjectInfo& entry : entries) {
+    entry.set_size_bytes((128 << 10) + more_bytes);
+    planner.Add(entry, deletions);
+  }
+  std::string text;
+  for (const ExpiryPlanner::ClassChange& change : planner.TakeTransitions()) {
+    absl::StrAppend(&text, text.empty() ? "" : " ", change.generation, " to ",
+                    StorageClassName(change.to));
+  }
+  return text;
+}
+
+std::string TransitionAfter(int days, const std::string& to) {
+  return absl::StrCat("<Transition><Days>", days, "</Days><StorageClass>", to,
+                      "</StorageClass></Transition>");
+}
+
+TEST(ExpiryPlannerTest, TheColdestDueTransitionAppliesUnlessADeletionIsDue) {
+  const std::string rule = TransitionAfter(9, "GLACIER") + TransitionAfter(1, "STANDARD_IA");
+  EXPECT_EQ(Transitions(rule, Entries({5, 1}), 6), "");
+  EXPECT_EQ(Transitions(rule, Entries({5, 1}), 7), "5 to STANDARD_IA");
+  EXPECT_EQ(Transitions(rule, Entries({5, 1}), 15), "5 to GLACIER");
+  EXPECT_EQ(Transitions(rule, Entries({-5, 1}), 15), "");
+  EXPECT_EQ(Transitions(rule + kOneDay, Entries({5}), 15), "");
+  std::vector<v1::ObjectInfo> archived = Entries({5});
+  v1::UserMetadata& entry = *archived[0].add_metadata();
+  entry.set_name(kStorageClassEntry);
+  entry.set_value("GLACIER_IR");
+  EXPECT_EQ(Transitions(rule, archived, 7), "");
+  EXPECT_EQ(Expire(TransitionAfter(1, "STANDARD"), {}, 1), "InvalidStorageClass");
+}
+
+TEST(ExpiryPlannerTest, SmallObjectsChangeTheirClassOnlyUnderAFilterBySize) {
+  const std::string rule = TransitionAfter(1, "GLACIER");
+  const std::string filter = "<Filter><ObjectSizeGreaterThan>1</ObjectSizeGreaterThan></Filter>";
+  EXPECT_EQ(Transitions(rule, Entries({1}), 9, -1), "");
+  EXPECT_EQ(Transitions(filter + rule, Entries({1}), 9, -1), "1 to GLACIER");
+}
+
+TEST(ExpiryPlannerTest, ATransitionOfVersionsSparesTheNewestOnes) {
+  const std::string rule =
+      "<NoncurrentVersionTransition><NoncurrentDays>2</NoncurrentDays><NewerNoncurrentVersions>1"
+      "</NewerNoncurrentVersions><StorageClass>GLACIER</StorageClass></"
+      "NoncurrentVersionTransition>";
+  EXPECT_EQ(Transitions(rule, Entries({20, 10, 5, 1}), 12), "1 to GLACIER");
+  EXPECT_EQ(Transitions(rule, Entries({20, 10, 5, 1}), 30), "5 to GLACIER 1 to GLACIER");
+}
+
 TEST(ExpiryPlannerTest, ExpirationOnlyHidesTheCurrentVersion) {
   EXPECT_EQ(Expire(kOneDay, Entries({5, 1}), 6), "");
   EXPECT_EQ(Expire(kOneDay, Entries({5, 1}), 7), "hide 5");

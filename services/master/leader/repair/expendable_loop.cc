@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/repair/expendable_loop.h"
+
+#include <string>
+
+#include "common/base/log.h"
+#include "services/master/leader/leader.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr size_t kSweepVisitsMax = 1024;
+constexpr size_t kLostDeletionsMax = 256;  // in flight
+constexpr absl::Duration kSweepPause = absl::Milliseconds(2);
+
+}  // namespace
+
+ExpendableLoop::ExpendableLoop(Leader& leader)
+    : leader_(leader), sweep_(leader.executor(), [this] { Sweep(); }) {}
+
+void ExpendableLoop::Tick() {
+  const uint64_t lost = leader_.repair.queue().counts().expendable_lost;
+  if (shard_.has_value() || leader_.repair.AwaitsDisks() ||
+      !leader_.repair.WhyNotRebalance().empty()) {
+    return;
+  }
+  // Chunks of deleted objects stay lost, and must not cause one sweep after another.
+  if (std::exchange(swept_chunks_, lost) == lost || lost == 0) return;
+  shard_ = ShardId(0);
+  cursor_ = {};
+  Sweep();
+}
+
+void ExpendableLoop::Sweep() {
+  size_t visits_left = kSweepVisitsMax;
+  while (visits_left > 0 && deleting_.size() < kLostDeletionsMax) {
+    if (shard_->value() == leader_.machine().shard_count()) return shard_.reset();
+    const Shard* const shard = leader_.machine().FindShard(*shard_);
+    if (shard == nullptr || !shard->owned() || cursor_.table() != ShardCursor::Table::kObjects) {
+      shard_ = shard_->Next();
+      cursor_ = {};
+      continue;
+    }
+    const auto visit = [&](const ObjectRecord& object) -> size_t {
+      if (deleting_.size() >= kLostDeletionsMax) return ShardCursor::kUnfinished;
+      DeleteIfLost(*shard, object);
+      return 1 + object.chunk_count();
+    };
+    cursor_.Step(*shard, visits_left, visit, [](const DoomedEntry&) { return size_t{1}; })
+        .IgnoreError();
+  }
+  sweep_.After(kSweepPause);
+}
+
+bool ExpendableLoop::IsLost(const Shard& shard, const ObjectRecord& object) const {
+  Fleet& fleet = leader_.fleet;
+  if (!fleet.directory().classes().expendable(object.storage_class()) ||
+      leader_.conversions.policy().ClassFor(shard, object) != object.storage_class() ||
+      !leader_.repair.WhyNotRebalance().empty()) {
+    return false;
+  }
+  bool lost = false;
+  ForEachInRuns(object.chunks(), 0, object.chunk_count(), [&](uint64_t, uint64_t sequence) {
+    const std::optional<ChunkStatus> chunk =
+        fleet.FindSettledChunk(ChunkHandle(shard.id(), FirstStored(shard.chunks(), sequence)));
+    lost |= chunk.has_value() && chunk->present() == 0 && chunk->IsExpendable(fleet.Servers());
+  });
+  return lost;
+}
+
+bool ExpendableLoop::DeleteIfLost(const Shard& shard, const ObjectRecord& object) {
+  if (!IsLost(shard, object)) return false;
+  const std::pair entry(shard.id(), object.generation());
+  if (!deleting_.insert(entry).second) return true;
+  const uint64_t grace_ms = leader_.fleet.directory().settings().grace_ms();
+  mlog::Command command;
+  command.set_shard(shard.id().value());
+  command.set_wall_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(leader_.WallNow())));
+  command.mutable_undo()->set_default_window_ms(grace_ms);
+  command.mutable_event_origin()->set_type(mlog::EVENT_TYPE_EXPIRY);
+  mlog::Command::Delete& op = *command.mutable_delete_object();
+  op.set_key(std::string(object.key()));
+  op.set_if_generation_match(object.generation().value());
+  op.set_grace_ms(grace_ms);
+  op.set_lost(true);
+  // The record is valid only until the next command is applied, which is in a later turn.
+  leader_.proposer().Propose(
+      std::move(command),
+      life_.Guard([this, entry, of = object.storage_class(),
+                   key = std::string(object.key())](const absl::StatusOr<mlog::Result>& result) {
+        deleting_.erase(entry);
+        if (!WasExecuted(result)) return;
+        ++deleted_[ClassNumber(of)];
+        LogInfo("master.expendable_object_lost", {{"key", key}});
+      }));
+  return true;
+}
+
+}  // namespace ballast::master

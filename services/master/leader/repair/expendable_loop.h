@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "common/env/executor.h"
+#include "common/types/ids.h"
+#include "common/types/objects/storage_class.h"
+#include "services/master/maintenance/shard_cursor.h"
+
+namespace ballast::master {
+
+class Leader;
+
+// Deletes the expendable objects that have lost a chunk. A read deletes its object at once. A sweep finds the others
+// when repair no longer waits for a disk, so that a restart costs only what was read meanwhile.
+//
+// Concurrency: everything on the executor.
+class ExpendableLoop {
+ public:
+  explicit ExpendableLoop(Leader& leader);
+
+  void Tick();
+  // True if the object is expendable and lost. Its deletion has then been proposed.
+  bool DeleteIfLost(const Shard& shard, const ObjectRecord& object);
+  // In this term.
+  uint64_t deleted(StorageClass of) const { return deleted_[ClassNumber(of)]; }
+
+ private:
+  bool IsLost(const Shard& shard, const ObjectRecord& object) const;
+  void Sweep();
+
+  Leader& leader_;
+  uint64_t swept_chunks_ = 0;     // that were lost when the last sweep began
+  std::optional<ShardId> shard_;  // none: no sweep is running
+  ShardCursor cursor_;
+  std::set<std::pair<ShardId, Generation>> deleting_;
+  std::array<uint64_t, kStorageClasses> deleted_ = {};
+  LaterRun sweep_;
+  Lifetime life_;
+};
+
+}  // namespace ballast::master
