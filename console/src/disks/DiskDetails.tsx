@@ -8,6 +8,7 @@ import { Tasks } from "../cluster/Tasks";
 import type { Cluster } from "../cluster/useCluster";
 import { confirm, ErrorAlert, formatBytes, formatCount, formatDuration, notifyWarnings } from "../ui";
 import { Facts } from "../ui/Facts";
+import { DiskLabel } from "./DiskLabel";
 
 const drainEffects =
   "Its data moves to the other disks, and its space is no longer available. With fewer disks, the store may switch " +
@@ -44,6 +45,7 @@ function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
         "Last heartbeat": heardMs < 0 ? "none yet" : `${formatDuration(heardMs / 1000)} ago`,
         Address: server.address,
         Zone: server.zone,
+        Label: server.label || server.media,
         Id: disk.id,
       }}
     />
@@ -88,6 +90,7 @@ export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: 
           </List>
         </div>
       )}
+      {role === "admin" && <DiskLabel disk={disk} />}
       <ErrorAlert error={change.error} />
       {role === "admin" && (
         <Group gap="xs">

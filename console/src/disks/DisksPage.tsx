@@ -14,6 +14,7 @@ import { useClusterChange } from "../cluster/queries";
 import { Tasks } from "../cluster/Tasks";
 import { useCluster } from "../cluster/useCluster";
 import { formatCount, notifyError, PageHeader, Panel, useDialogOpen } from "../ui";
+import { ClassesPanel } from "./ClassesPanel";
 import { DiskDetails } from "./DiskDetails";
 import { InviteDialog } from "./InviteDialog";
 import { MachineList } from "./MachineList";
@@ -82,6 +83,7 @@ export function DisksPage() {
               cluster={cluster}
               onRemove={admin && cluster.machines.length > 1 ? removeMachine : undefined}
             />
+            <ClassesPanel />
           </>
         )}
       </Stack>

@@ -3,6 +3,27 @@
 import { type Tag, tagElement, tagsIn } from "./tags";
 import { child, copyOf, element, optional, text } from "./xml";
 
+/** In the order in which transitions can move an object. */
+export const STORAGE_CLASSES = [
+  "STANDARD",
+  "REDUCED_REDUNDANCY",
+  "STANDARD_IA",
+  "INTELLIGENT_TIERING",
+  "ONEZONE_IA",
+  "GLACIER_IR",
+  "GLACIER",
+  "DEEP_ARCHIVE",
+];
+
+export interface Transition {
+  /** It moves earlier versions. */
+  noncurrent: boolean;
+  storageClass: string;
+  days: string;
+  date: string;
+  kept: string;
+}
+
 /** What the console can edit of a rule. Numbers are decimal text, and empty if they are not set. */
 export interface RuleFields {
   id: string;
@@ -17,6 +38,7 @@ export interface RuleFields {
   noncurrentDays: string;
   noncurrentKept: string;
   abortDays: string;
+  transitions: Transition[];
 }
 
 const KNOWN: Record<string, string[]> = {
@@ -28,6 +50,8 @@ const KNOWN: Record<string, string[]> = {
     "Expiration",
     "NoncurrentVersionExpiration",
     "AbortIncompleteMultipartUpload",
+    "Transition",
+    "NoncurrentVersionTransition",
   ],
   Filter: ["And", "Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan"],
   Expiration: ["Days", "Date", "ExpiredObjectDeleteMarker"],
@@ -66,7 +90,26 @@ export function fieldsOf(rule: Element | undefined): RuleFields {
     noncurrentDays: value(rule, "NoncurrentVersionExpiration", "NoncurrentDays"),
     noncurrentKept: value(rule, "NoncurrentVersionExpiration", "NewerNoncurrentVersions"),
     abortDays: value(rule, "AbortIncompleteMultipartUpload", "DaysAfterInitiation"),
+    transitions: [...(rule?.children ?? [])]
+      .filter((part) => part.localName.endsWith("Transition"))
+      .map((part) => ({
+        noncurrent: part.localName !== "Transition",
+        storageClass: value(part, "StorageClass"),
+        days: value(part, "Days") || value(part, "NoncurrentDays"),
+        date: value(part, "Date"),
+        kept: value(part, "NewerNoncurrentVersions"),
+      })),
   };
+}
+
+function transitionElement({ noncurrent, storageClass, days, date, kept }: Transition): Element {
+  return element(
+    noncurrent ? "NoncurrentVersionTransition" : "Transition",
+    optional(noncurrent ? "NoncurrentDays" : "Days", days),
+    optional("Date", date),
+    optional("NewerNoncurrentVersions", kept),
+    element("StorageClass", storageClass),
+  );
 }
 
 /** A rule with these fields, and with all unknown elements of `original`. */
@@ -101,6 +144,7 @@ export function ruleOf(fields: RuleFields, original?: Element): Element {
       optional("NewerNoncurrentVersions", fields.noncurrentKept),
     ),
     action("AbortIncompleteMultipartUpload", optional("DaysAfterInitiation", fields.abortDays)),
+    ...fields.transitions.map(transitionElement),
   ]);
   return element("Rule", ...parts);
 }

@@ -11,6 +11,8 @@ export interface ObjectInfo {
   etag: string;
   versionId?: string;
   encryption?: string;
+  /** Absent for STANDARD. */
+  storageClass?: string;
   /** When a lifecycle rule deletes the object. */
   expiresMs?: number;
   metadata: [name: string, value: string][];
@@ -29,6 +31,7 @@ export async function headObject(object: ObjectRef): Promise<ObjectInfo> {
     etag: headers.get("etag")?.replaceAll('"', "") ?? "",
     versionId: headers.get("x-amz-version-id") ?? undefined,
     encryption: headers.get(ENCRYPTION_HEADER) ?? undefined,
+    storageClass: headers.get("x-amz-storage-class") ?? undefined,
     expiresMs: expiry ? Date.parse(expiry) : undefined,
     metadata: [...headers]
       .filter(([name]) => name.startsWith(METADATA_PREFIX))

@@ -21,6 +21,7 @@ export function Overview({ object, info }: { object: ObjectRef; info: ObjectInfo
           ETag: info.etag,
           Version: info.versionId,
           Encryption: info.encryption,
+          "Storage class": info.storageClass,
           Expires: info.expiresMs && formatTime(info.expiresMs),
           ...Object.fromEntries(info.metadata.map(([name, value]) => [`x-amz-meta-${name}`, visibleName(value)])),
         }}

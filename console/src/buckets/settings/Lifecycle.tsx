@@ -23,7 +23,7 @@ export function Lifecycle({ bucket }: { bucket: string }) {
       setting="lifecycle"
       element="Rule"
       noun="lifecycle rule"
-      empty="No rules. A rule deletes old objects, versions or incomplete uploads automatically."
+      empty="No rules. A rule deletes old objects, versions or incomplete uploads, or moves objects to another class."
       describe={describe}
       Form={RuleForm}
     />

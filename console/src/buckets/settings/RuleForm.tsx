@@ -9,6 +9,7 @@ import { useChange } from "../queries";
 import { TagFields } from "../TagFields";
 import type { RuleFormProps } from "./RulePanel";
 import { actionsText, expiresWholeBucket, filterText } from "./ruleText";
+import { TransitionFields } from "./TransitionFields";
 
 type TextField = { [Name in keyof RuleFields]: RuleFields[Name] extends string ? Name : never }[keyof RuleFields];
 
@@ -60,6 +61,9 @@ export function RuleForm({ bucket, original, store }: RuleFormProps) {
             onChange={(event) => set({ removeMarkers: event.target.checked })}
           />
         </SimpleGrid>
+        <Stack gap="xs" mt="xs">
+          <TransitionFields transitions={fields.transitions} onChange={(transitions) => set({ transitions })} />
+        </Stack>
       </Fieldset>
       <Switch
         label="Enabled"

@@ -13,6 +13,7 @@ import { Acl } from "./Acl";
 import { BucketPolicy } from "./BucketPolicy";
 import { Compression } from "./Compression";
 import { Cors } from "./Cors";
+import { DefaultClass } from "./DefaultClass";
 import { DeleteBucket } from "./DeleteBucket";
 import { Encryption } from "./Encryption";
 import { EventRules } from "./EventRules";
@@ -43,6 +44,7 @@ function sectionsOf(bucket: string, adminApi: boolean, isFork: boolean): Record<
       {
         "rate limits": adminApi && <Limits bucket={bucket} />,
         compression: adminApi && <Compression bucket={bucket} />,
+        "storage class": adminApi && <DefaultClass bucket={bucket} />,
       },
     ],
     Protection: [

@@ -28,6 +28,10 @@ export function actionsText(rule: RuleFields): string {
   const after = (days: string) => (days ? ` after ${formatCount(Number(days), "day")}` : "");
   const except = rule.noncurrentKept && `, except the newest ${rule.noncurrentKept}`;
   const actions = [
+    ...rule.transitions.map(({ noncurrent, storageClass, days, date }) => {
+      const when = date ? ` from ${date.slice(0, 10)} (UTC) on` : after(days);
+      return `Moves ${noncurrent ? "earlier versions" : "objects"} to ${storageClass}${when}.`;
+    }),
     rule.expireDays && `Deletes objects${after(rule.expireDays)}.`,
     rule.expireDate && `Deletes objects from ${rule.expireDate.slice(0, 10)} (UTC) on.`,
     (rule.noncurrentDays || except) && `Deletes earlier versions${after(rule.noncurrentDays)}${except}.`,
