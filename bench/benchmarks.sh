@@ -33,6 +33,12 @@ bench_clients() {
   for script in bench/clients/*_transfer.py; do (run_script "${script#bench/}" "$@"); done
 }
 
+bench_classes() {
+  install_packages <(printf '%s\n' 'xfsprogs -') >&2
+  build_unless_given ballast ballastd hard_disk_model
+  run_script erasure/class_rates.py "$@"
+}
+
 bench_cluster() {
   unpack_wrk
   build_unless_given ballast ballastd shardctl master chunkserver s3gateway

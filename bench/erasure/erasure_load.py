@@ -37,16 +37,16 @@ class LargeObjects:
     """Objects of random bytes or of text, of which `count` are stored. Each begins with its number, which every GET
     checks, as it does the length. Rates are in MiB/s."""
 
-    def __init__(self, store: Store, size: int, connections: int, text: bool = False) -> None:
-        self.store, self.size, self.connections = store, size, connections
+    def __init__(self, store: Store, size: int, connections: int, text: bool = False, bucket: str = BUCKET) -> None:
+        self.store, self.size, self.connections, self.bucket = store, size, connections, bucket
         self.count = 0
         self._series = next(SERIES)
         self._content = source_text(size - TAG_BYTES) if text else os.urandom(size - TAG_BYTES)
 
     def path(self, number: int) -> str:
-        return f"/{BUCKET}/{self._series}-{number // KEYS_PER_PREFIX}/{number}"
+        return f"/{self.bucket}/{self._series}-{number // KEYS_PER_PREFIX}/{number}"
 
-    def put_rate(self, count: int, seconds: float = float("inf")) -> float:
+    def put_rate(self, count: int, seconds: float = float("inf"), syncs: bool = True) -> float:
         """Writes so many more objects, or fewer if the time is over."""
         numbers = range(self.count, self.count + count)
         heads = [self._head("PUT", number, self.size) + tag(number) for number in numbers]
@@ -58,7 +58,8 @@ class LargeObjects:
             if first_etag not in receive(connection, buffer, b"", 0) and turn == 0:
                 raise RuntimeError("the ETag is not the MD5 of the object")
 
-        os.sync()
+        if syncs:
+            os.sync()
         done, rate = self._run(put, count, seconds, self.connections)
         self.count += done
         return rate
