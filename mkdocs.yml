@@ -47,6 +47,7 @@ nav:
       - operations/cluster.md
       - operations/kubernetes.md
       - operations/redundancy.md
+      - operations/classes.md
       - operations/security.md
       - operations/provisioning.md
       - operations/console.md
@@ -85,6 +86,7 @@ nav:
       - design/repair.md
       - design/shard_migration.md
       - design/erasure.md
+      - design/classes.md
       - design/forks.md
       - design/replication.md
       - design/invariants.md
