@@ -52,6 +52,7 @@ nav:
       - operations/provisioning.md
       - operations/console.md
       - operations/monitoring.md
+      - operations/usage.md
       - operations/load.md
       - operations/upgrading.md
       - operations/separate_programs.md

@@ -54,7 +54,7 @@ if(BALLAST_GRPC)
       standby/bucket_deletions.cc standby/bucket_settings.cc standby/entries.cc standby/progress.cc
       standby/receive_plan.cc standby/receiver.cc standby/sender.cc standby/transfer.cc
       switchover/coordinator.cc switchover/link.cc switchover/state.cc switchover/steps.cc switchover/unsent.cc
-      usage/method.cc
+      usage/method.cc usage/report.cc
     DEPS admin_logic common_metrics_exporter replication s3_console_assets)
   target_sources(admin PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc)
   target_compile_options(admin PRIVATE -O1)

@@ -126,6 +126,8 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
     return Reach::kUsers;
   if (needed.own_keys() && principal.manages_keys && !principal.narrowed() && !decision.forbidden())
     return Reach::kOwnKeys;
+  if (method.name() == "ReportUsage" && !principal.anonymous() && !decision.forbidden())
+    return Reach::kOwnKeys;
   return KeyDenied(method, principal, action, decision);
 }
 

@@ -34,5 +34,6 @@ if(BALLAST_GRPC)
       objects/restore_planners.cc objects/unbucketed_objects.cc
       protocol/curl_handles.cc protocol/errors.cc protocol/url.cc
       records/job_reports.cc records/sealed_records.cc records/unreadable_records.cc
+      usage/ledger.cc usage/rows.cc
     DEPS catalog_logic client gateway_protos PkgConfig::CURL)
 endif()

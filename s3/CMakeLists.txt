@@ -39,7 +39,7 @@ if(BALLAST_GRPC)
       integrations/ldap/lookup.cc
       integrations/oidc/accounts.cc integrations/oidc/fetch.cc integrations/oidc/provider_store.cc
       integrations/oidc/providers.cc
-      observe/recent_log.cc
+      observe/recent_log.cc observe/usage_meter.cc
     DEPS s3_logic ballast_rabbitmq catalog PkgConfig::LDAP PkgConfig::RDKAFKA)
   target_link_libraries(s3 PUBLIC resolv)  # needed before glibc 2.34; otherwise the linker drops it
 endif()

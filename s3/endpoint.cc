@@ -24,6 +24,7 @@
 #include "s3/observe/request_lines.h"
 #include "s3/observe/request_log.h"
 #include "s3/observe/request_metrics.h"
+#include "s3/observe/usage_meter.h"
 #include "s3/operations.h"
 #include "s3/router.h"
 
@@ -126,6 +127,9 @@ struct Endpoint::State {
     }
     router.Attach(read_events, configuration.get());
     if (options.request_metrics) router.AddObserver(request_metrics.emplace(OperationNames()));
+    if (options.counts_usage) {
+      router.AddObserver(usage_meter.emplace(client, options.request_metrics));
+    }
   }
 
   absl::Status OpenLog(RequestLog::Kind kind, const std::string& path) {
@@ -139,6 +143,7 @@ struct Endpoint::State {
   std::vector<std::unique_ptr<RequestLog>> logs;
   TrafficHistory traffic;
   std::optional<RequestMetrics> request_metrics;
+  std::optional<UsageMeter> usage_meter;
   RecordMigration migration;
   Buckets buckets;
   Notifier notifier;
@@ -200,6 +205,9 @@ int Endpoint::website_port() const {
 }
 Router& Endpoint::router() { return state_->router; }
 TrafficHistory& Endpoint::traffic() { return state_->traffic; }
+UsageMeter* Endpoint::usage_meter() {
+  return state_->usage_meter.has_value() ? &*state_->usage_meter : nullptr;
+}
 
 std::vector<Drainable*> Endpoint::drainables() {
   if (state_->website_server == nullptr) return {&state_->server->drainable()};
@@ -216,6 +224,7 @@ void Endpoint::Stop(absl::Duration grace) {
   state_->router.tracer().Stop();
   if (state_->website_server != nullptr) state_->website_server->Stop(grace);
   state_->server->Stop(grace);
+  if (state_->usage_meter.has_value()) state_->usage_meter->Stop();
 }
 
 }  // namespace ballast::s3

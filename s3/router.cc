@@ -270,6 +270,8 @@ void Router::Run(const Request& received, const Caller* console_caller, bool of_
   record.access_key_id = exchange.access_key_id;
   record.account = exchange.principal.account;
   record.entries = exchange.entries;
+  record.principal = &exchange.principal;
+  record.found_bucket = &exchange.bucket;
   Observe(record);
   // A trace is recorded when it starts, and does not count as a request in flight.
   if (exchange.trace != nullptr) StreamTrace(exchange);
@@ -300,7 +302,8 @@ absl::Status Router::DispatchWebsite(Exchange& exchange) {
   ASSIGN_OR_RETURN(exchange.name, ParseWebsiteName(request, options_));
   const auto cors = AddCorsHeaders(exchange);
   if (request.method == "OPTIONS") return cors.ok() ? exchange.response.Send(*cors) : cors.status();
-  ASSIGN_OR_RETURN(const Bucket bucket, buckets_.Find(exchange.name.bucket));
+  ASSIGN_OR_RETURN(exchange.bucket, buckets_.Find(exchange.name.bucket));
+  const Bucket& bucket = exchange.bucket;
   const auto read = [&](const Request& inner, const std::string& key,
                         Response& response) -> absl::Status {
     Exchange one{inner, response, exchange.begun, nullptr, exchange.ticket, exchange.throttle};
@@ -692,6 +695,9 @@ absl::Status Router::Delegate(const Delegated& delegated,
       delegated.ticket != nullptr ? *delegated.ticket : own.emplace(admission_, nullptr);
   Exchange exchange{delegated.request, response, RealClock().WallNow(), nullptr, ticket};
   exchange.name = delegated.name;
+  const absl::Cleanup report_bucket = [&] {
+    if (delegated.found_bucket != nullptr) *delegated.found_bucket = std::move(exchange.bucket);
+  };
   if (delegated.caller != nullptr) {
     ASSIGN_OR_RETURN(exchange.query, ParseQuery(delegated.request.target));
     Throttle throttle(rate_limiter_,

@@ -264,6 +264,7 @@ absl::Status Routes::SendSession(Exchange& exchange) const {
                    {"manages_keys", principal.manages_keys && !principal.narrowed()},
                    {"may_trace", may_call("Trace")},
                    {"may_read_log", may_call("FollowLog")},
+                   {"may_see_usage", may_call("ReportUsage")},
                    {"openid_name", visitor.login.openid_name},
                    {"directory_name", visitor.login.directory_name}},
                   exchange.response);

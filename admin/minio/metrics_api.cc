@@ -20,6 +20,7 @@
 #include "admin/service.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/buckets/quotas.h"
+#include "catalog/usage/ledger.h"
 #include "client/admin/disk_states.h"
 #include "client/admin/redundancy.h"
 #include "client/client.h"
@@ -31,6 +32,7 @@
 #include "common/env/clock.h"
 #include "common/metrics/exporter.h"
 #include "common/metrics/samples.h"
+#include "common/types/objects/storage_class.h"
 #include "s3/auth/signature_v4.h"
 
 namespace ballast::admin::minio {
@@ -51,6 +53,12 @@ void AddBucketSamples(const s3::Bucket& bucket, const v1::BucketUsage& usage,
   samples.Gauge("ballast_bucket_versions", "Versions and delete markers; 0 without versioning.",
                 bucket.versioning.empty() ? 0 : versions, labels);
   samples.Gauge("ballast_bucket_delete_markers", "Delete markers.", usage.delete_markers(), labels);
+  const std::vector<uint64_t> by_class = usage::BytesByClass(usage);
+  for (size_t i = 0; i < by_class.size(); ++i) {
+    if (by_class[i] == 0) continue;
+    samples.Gauge("ballast_bucket_class_bytes", "Used bytes in a storage class.", by_class[i],
+                  {{"bucket", bucket.name}, {"class", std::string(kStorageClassNames[i])}});
+  }
   if (bucket.quota_bytes != 0) {
     samples.Gauge("ballast_bucket_quota_bytes", "Limit of the used bytes.", bucket.quota_bytes,
                   labels);
@@ -273,7 +281,8 @@ metrics::Samples MetricsApi::Collect(bool outage) {
   }
   std::vector<prometheus::MetricFamily> of_process = metrics::CollectAll();
   std::erase_if(of_process, [](const prometheus::MetricFamily& family) {
-    return absl::StartsWith(family.name, "ballast_bucket");
+    return absl::StartsWith(family.name, "ballast_bucket") &&
+           family.type == prometheus::MetricType::Gauge;
   });
   samples.Merge(of_process);
   return samples;

@@ -27,13 +27,13 @@ constexpr unsigned kOnBucket = 4;
 constexpr unsigned kOnResource = 8;
 constexpr unsigned kOnBoth = kOnCluster | kOnNode;
 
-// One series of MinIO is the sum of those of `source` that have the same value of the label `by`.
+// One series of MinIO is the sum of those of `source` that have the same values of the labels `by`.
 struct SeriesRule {
   absl::string_view source;
   unsigned pages;
-  absl::string_view v2;  // without "minio_"
-  absl::string_view v3;  // GROUP/NAME, which gives minio_GROUP_NAME
-  absl::string_view by = "";
+  absl::string_view v2;                   // without "minio_"
+  absl::string_view v3;                   // GROUP/NAME, which gives minio_GROUP_NAME
+  absl::string_view by = "";              // with spaces between them
   absl::string_view status_classes = "";  // the first digits of the HTTP statuses that count
 };
 
@@ -86,6 +86,16 @@ constexpr SeriesRule kSeriesRules[] = {
      "/cluster/usage/buckets/delete_markers_count", "bucket"},
     {"ballast_bucket_quota_bytes", kOnBucket, "bucket_quota_total_bytes",
      "/cluster/usage/buckets/quota_total_bytes", "bucket"},
+    {"ballast_bucket_requests_total", kOnBucket, "bucket_requests_total", "/bucket/api/total",
+     "bucket operation"},
+    {"ballast_bucket_requests_total", kOnBucket, "bucket_requests_4xx_errors_total",
+     "/bucket/api/4xx_errors_total", "bucket operation", "4"},
+    {"ballast_bucket_requests_total", kOnBucket, "bucket_requests_5xx_errors_total",
+     "/bucket/api/5xx_errors_total", "bucket operation", "5"},
+    {"ballast_bucket_received_bytes_total", kOnBucket, "bucket_traffic_received_bytes",
+     "/bucket/api/traffic_received_bytes", "bucket"},
+    {"ballast_bucket_sent_bytes_total", kOnBucket, "bucket_traffic_sent_bytes",
+     "/bucket/api/traffic_sent_bytes", "bucket"},
 
     {"ballast_s3_requests_total", kOnBoth, "s3_requests_total", "/api/requests/total", "operation"},
     {"ballast_s3_requests_total", kOnBoth, "s3_requests_errors_total", "/api/requests/errors_total",
@@ -184,38 +194,47 @@ metrics::Samples DeriveTerms(const metrics::Samples& own) {
   return terms;
 }
 
-std::map<std::string, double> SumsOf(const prometheus::MetricFamily& family,
-                                     const SeriesRule& rule) {
-  std::map<std::string, double> sums;
-  if (rule.by.empty()) sums[""] = 0;
+using SeriesKey = std::map<absl::string_view, std::string>;  // the values of the labels `by`
+
+std::map<SeriesKey, double> SumsOf(const prometheus::MetricFamily& family, const SeriesRule& rule,
+                                   const MetricsPage& page) {
+  std::map<SeriesKey, double> sums;
+  if (rule.by.empty()) sums[SeriesKey()] = 0;
   for (const prometheus::ClientMetric& series : family.metric) {
     const absl::string_view operation = LabelOf(series, "operation");
-    const absl::string_view key = LabelOf(series, rule.by);
-    if (absl::c_linear_search(kUncounted, operation) || (rule.by == "bucket" && key.empty()) ||
+    const absl::string_view bucket = LabelOf(series, "bucket");
+    if (absl::c_linear_search(kUncounted, operation) || (rule.by == "bucket" && bucket.empty()) ||
+        (!page.bucket.empty() && bucket != page.bucket) ||
         (!rule.status_classes.empty() &&
          !absl::StrContains(rule.status_classes, LabelOf(series, "code").substr(0, 1)))) {
       continue;
     }
-    sums[std::string(key)] +=
+    SeriesKey key;
+    for (const absl::string_view by : absl::StrSplit(rule.by, ' ', absl::SkipEmpty())) {
+      key[by] = std::string(LabelOf(series, by));
+    }
+    sums[key] +=
         family.type == prometheus::MetricType::Counter ? series.counter.value : series.gauge.value;
   }
   return sums;
 }
 
-metrics::Labels LabelsFor(const SeriesRule& rule, bool v2, const std::string& key,
+metrics::Labels LabelsFor(const SeriesRule& rule, bool v2, const SeriesKey& key,
                           const std::string& server) {
   metrics::Labels labels;
-  if (rule.by == "operation") {
-    const std::string name(s3::MinioOperationName(key));
-    labels.push_back({v2 ? "api" : "name", v2 ? absl::AsciiStrToLower(name) : name});
-  } else if (rule.by == "set") {
-    labels.push_back({v2 ? "pool" : "pool_id", "0"});
-    labels.push_back({v2 ? "set" : "set_id", "0"});
-  } else if (!rule.by.empty()) {
-    labels.push_back({rule.by == "disk" ? "drive" : std::string(rule.by), key});
+  for (const auto& [by, value] : key) {
+    if (by == "operation") {
+      const std::string name(s3::MinioOperationName(value));
+      labels.push_back({v2 ? "api" : "name", v2 ? absl::AsciiStrToLower(name) : name});
+    } else if (by == "set") {
+      labels.push_back({v2 ? "pool" : "pool_id", "0"});
+      labels.push_back({v2 ? "set" : "set_id", "0"});
+    } else {
+      labels.push_back({by == "disk" ? "drive" : std::string(by), value});
+    }
   }
   if (v2 || !absl::StartsWith(rule.v3, "/cluster/")) labels.push_back({"server", server});
-  if (!v2 && absl::StartsWith(rule.v3, "/api/")) labels.push_back({"type", "s3"});
+  if (!v2 && absl::StrContains(rule.v3, "/api/")) labels.push_back({"type", "s3"});
   return labels;
 }
 
@@ -230,6 +249,9 @@ std::optional<MetricsPage> FindMetricsPage(absl::string_view path) {
   absl::ConsumeSuffix(&path, "/");
   if (!path.empty() && !absl::c_linear_search(kTopGroups, path.substr(0, path.find('/', 1)))) {
     return std::nullopt;
+  }
+  if (absl::ConsumePrefix(&path, "/bucket/api/")) {
+    return MetricsPage{.v3 = "/bucket/api", .bucket = std::string(path)};
   }
   return MetricsPage{.v3 = std::string(path)};
 }
@@ -249,7 +271,7 @@ metrics::Samples TranslateMetrics(const metrics::Samples& own, const MetricsPage
     const std::string help = absl::StartsWith(rule.source, "ballast_")
                                  ? absl::StrCat("From ", rule.source, ".")
                                  : family->help;
-    for (const auto& [key, sum] : SumsOf(*family, rule)) {
+    for (const auto& [key, sum] : SumsOf(*family, rule, page)) {
       if (family->type == prometheus::MetricType::Counter) {
         result.Counter(name, help, sum, LabelsFor(rule, v2, key, server));
       } else {

@@ -13,8 +13,9 @@ namespace ballast::admin::minio {
 // Ballast's metrics under MinIO's names (docs/operations/monitoring.md#minios-metrics). Pure.
 
 struct MetricsPage {
-  unsigned v2 = 0;      // a bit for one page of version 2; 0: version 3
-  std::string v3 = "";  // "/cluster/health", with all groups below it; empty: all
+  unsigned v2 = 0;          // a bit for one page of version 2; 0: version 3
+  std::string v3 = "";      // "/cluster/health", with all groups below it; empty: all
+  std::string bucket = "";  // of "/bucket/api/BUCKET"; empty: all
 };
 
 // Absent if MinIO has no such page.

@@ -176,17 +176,19 @@ absl::StatusOr<s3::Caller> VerifySignature(BlockingCall& rpc, s3::Rights& rights
 
 absl::Status ObjectCall::Authenticate() {
   if (!IsSignedCall(rpc.context())) {
-    return CallerOf(rpc.context()).role == Role::kNone
-               ? absl::PermissionDeniedError("the caller's certificate is no longer accepted")
-               : absl::OkStatus();
+    if (CallerOf(rpc.context()).role == Role::kNone) {
+      return absl::PermissionDeniedError("the caller's certificate is no longer accepted");
+    }
+    summary.principal.account = s3::iam::kStoreAccount;
+    return absl::OkStatus();
   }
   summary.account.clear();
   const absl::Time now = RealClock().WallNow();
   ASSIGN_OR_RETURN(caller_, VerifySignature(rpc, router.rights(), now));
   summary.access_key_id = caller_->access_key_id;
-  ASSIGN_OR_RETURN(const s3::iam::Principal principal,
+  ASSIGN_OR_RETURN(summary.principal,
                    router.rights().Identify(caller_->access_key_id, caller_->session_token, now));
-  summary.account = principal.account;
+  summary.account = summary.principal.account;
   AdmitSignedCall(rpc.context());
   return absl::OkStatus();
 }
@@ -241,7 +243,8 @@ absl::Status ObjectCall::Serve(S3Equivalent equivalent,
                           .name = name_,
                           .caller = is_signed() ? &*caller_ : nullptr,
                           .names_bucket = is_signed() || equivalent.names_bucket,
-                          .ticket = &ticket},
+                          .ticket = &ticket,
+                          .found_bucket = &summary.found_bucket},
                          std::move(handler));
 }
 

@@ -8,6 +8,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "admin/objects/blocking_service.h"
+#include "catalog/buckets/bucket.h"
+#include "catalog/policy/evaluator.h"
 #include "client/public/client.h"
 
 namespace ballast::s3 {
@@ -30,6 +32,9 @@ struct ObjectCallSummary {
   std::string account = "";
   std::string request_id = "";
   std::string peer = "";
+  // As in RequestRecord.
+  s3::iam::Principal principal = {};
+  s3::Bucket found_bucket = {};
 };
 
 // Serves one call of the service Objects with the endpoint's client, whose limits on memory apply.

@@ -123,6 +123,8 @@ absl::Status HandleAndLogObjectCall(client::Client& client, s3::Router& router, 
   record.key = name.second;
   record.received_bytes = summary.received_bytes;
   record.sent_bytes = summary.sent_bytes;
+  record.principal = &summary.principal;
+  record.found_bucket = &summary.found_bucket;
   router.Observe(record);
   return status;
 }

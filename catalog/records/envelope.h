@@ -13,6 +13,9 @@
 
 namespace ballast::client {
 
+// Its records can be many and large, and nothing depends on them. A scan of all directories sees only a folder.
+inline constexpr absl::string_view kUsageDirectory = "usage_ledger/";
+
 // A row of the table of system records.
 struct RecordKind {
   enum class Body {

@@ -146,7 +146,10 @@ absl::Status Records::Scan(ListOptions range, absl::FunctionRef<bool(const v1::O
     return absl::OkStatus();
   };
   range.prefix.insert(0, prefix_);
-  if (range.prefix.empty()) range.prefix = std::string(kReservedPrefix);
+  if (range.prefix.empty()) {
+    range.prefix = std::string(kReservedPrefix);
+    range.delimiter = std::string(kUsageDirectory);
+  }
   if (!range.start_after.empty()) range.start_after.insert(0, prefix_);
   ObjectLister lister = client_.Lister(range);
   for (bool more = true; more && !stopped; range.limit *= 2) {

@@ -208,7 +208,7 @@ std::vector<v1::Finding> FindUnreadableRecords(client::Client& client,
   const auto wanted = [&](const v1::ObjectInfo& object) {
     if (object.size_bytes() > kInlineRecordBytesMax) oversized.insert(object.key());
     const client::RecordKind* const kind = client::KindOfRecord(object.key());
-    return kind != nullptr &&
+    return kind != nullptr && !object.is_folder() &&
            (++counts[kind] <= kRecordsAlwaysReadMax || IsSuspiciousRecord(object));
   };
   const auto check = [](const std::string& key, const client::Records::Record& record) {

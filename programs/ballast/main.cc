@@ -56,6 +56,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddEncryptionVerbs(verbs);
   ballast::s3::AddImportVerb(verbs);
   ballast::s3::AddTraceVerb(verbs);
+  ballast::s3::AddUsageVerb(verbs);
   ballast::client::AddDiskVerbs(verbs);
   ballast::client::AddHoldVerb(verbs);
   ballast::client::AddNodeVerbs(verbs);
@@ -76,7 +77,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
                                                "confirm-copy", "record", "hold", "webhook"});
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});
   verbs.Section("replication to another store", {"destination", "replicate"});
-  verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});
+  verbs.Section("diagnosis", {"explain", "trace", "usage", "fsck", "copies", "health"});
   verbs.Section("tuning", {"settings", "rebalance", "repair", "free", "clock"});
   verbs.Section("groups of masters, shards and routing",
                 {"group", "shards", "shard", "migrations", "member", "pool"});

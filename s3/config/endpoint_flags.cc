@@ -99,8 +99,9 @@ void EndpointFlags::AddTo(FlagSet& flags) {
             "if MINIO_ROOT_USER is set")
       .Bool("--no-request-metrics", &no_request_metrics,
             "Leave S3 requests out of the Prometheus metrics")
+      .Bool("--no-usage", &no_usage, "Do not count this endpoint's requests for 'ballast usage'")
       .Bool("--bucket-metrics", &bucket_metrics,
-            "Also export the names, sizes and quotas of buckets at --metrics-address")
+            "Also export the names, sizes, quotas and requests of buckets at --metrics-address")
       .Bool("--public-metrics", &public_metrics,
             "Serve MinIO's metrics paths on the S3 port without a token; they name the buckets")
       .Texts("--cors-origin", &cors_origins,
@@ -162,6 +163,7 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   options.admission = admission;
   options.allow_v2 = allow_v2;
   options.request_metrics = !no_request_metrics;
+  options.counts_usage = !no_usage;
   options.public_metrics = public_metrics;
   options.bucket_metrics = bucket_metrics;
   for (const std::string& list : cors_origins) {

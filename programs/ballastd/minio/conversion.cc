@@ -60,7 +60,7 @@ absl::StatusOr<std::unique_ptr<s3::Endpoint>> StartConversionEndpoint(client::Cl
   options.website_http.reset();
   options.domains = options.website_domains = {};
   options.access_log = options.audit_log = "";
-  options.request_metrics = false;
+  options.request_metrics = options.counts_usage = false;
   options.lifecycle_interval = kLongerThanAConversion;
   RETURN_IF_ERROR(RemoveConversionKey(client));
   RETURN_IF_ERROR(client::AccessKeys(client)

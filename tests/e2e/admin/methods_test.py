@@ -127,6 +127,7 @@ def scenario(disk, public_key, empty_unix_ms):
         ("SetBucketClass", {"bucket": "files", "storage_class": "STANDARD"}),
         ("GetBucket", {"bucket": "files"}),
         ("ListBuckets", {}),
+        ("ReportUsage", {"by": "user"}),
         ("SetUndoWindow", {"bucket": "files", "window": "7d"}),
         ("ListDeletedObjects", {"target": "files"}),
         ("ListDeletedBuckets", {}),
@@ -208,7 +209,8 @@ class MethodsTest(AdminCase):
             self.assertEqual(outcome.code, next(iter(code), "OK"), f"{name}: {outcome.text}")
             results[name] = outcome.responses
 
-        reads = ("Describe", "Get", "List", "Watch", "Wait", "Explain", "Check", "Plan", "Route", "Fsck", "May")
+        reads = ("Describe", "Get", "List", "Watch", "Wait", "Explain", "Check", "Plan", "Route", "Fsck", "May",
+                 "Report")
         changes = [step for step in steps if not step[0].startswith(reads)]
         lines = [line for line in self.audited("marker") if line["origin"] != "s3"]
         self.assertEqual(

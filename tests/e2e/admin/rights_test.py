@@ -18,6 +18,7 @@ READ = {name for name in ALL if name.startswith(("Get", "List", "Watch", "Wait",
     "Describe",
     "CheckBalance",
     "PlanRebalance",
+    "ReportUsage",
     "RouteKeys",
 }
 CLIENT = {
@@ -79,6 +80,7 @@ ADMINISTRATOR_ONLY = {
     "UndrainPoolServers",
 }
 BY_S3 = {"CreateBucket", "CreateFork"}  # authorized by S3's rules, after the request was read
+OWN = {"ReportUsage"}  # shows only the caller's own
 REMOTE = ALL - {"AddDisk"}
 
 
@@ -119,7 +121,7 @@ class RightsTest(AdminCase):
             "unrestricted": (root, REMOTE),
             "read-only": (self.new_key("--read-only"), READ),
             "of one bucket": (self.new_key("--bucket", "photos"), BY_S3),
-            "of a user who may do everything": (self.new_key("--user", "alice"), BY_S3),
+            "of a user who may do everything": (self.new_key("--user", "alice"), BY_S3 | OWN),
         }
         sts = boto3.client(
             "sts",
@@ -141,7 +143,8 @@ class RightsTest(AdminCase):
             self.expect(who, self.http(*key), allowed)
             self.expect(who + " in the console", ConsoleCaller(console, key), allowed)
         self.expect(
-            "session", self.http(session["AccessKeyId"], session["SecretAccessKey"], session["SessionToken"]), BY_S3
+            "session", self.http(session["AccessKeyId"], session["SecretAccessKey"], session["SessionToken"]),
+            BY_S3 | OWN,
         )
         self.expect("anonymous", self.http(), set(), "UNAUTHENTICATED")
         self.expect("wrong secret", self.http(root[0], "not the secret"), set(), "UNAUTHENTICATED")

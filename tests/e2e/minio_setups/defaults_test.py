@@ -90,7 +90,8 @@ class DefaultsTest(ImageCase):
             def usage():
                 text = request(self.url + BUCKETS, headers=bearer(KEY, SECRET)).text
                 return {name: float(value)
-                        for name, value in re.findall(r'minio_bucket_(\w+)\{bucket="payroll".* (\S+)', text)}
+                        for name, value in re.findall(r'minio_bucket_(\w+)\{bucket="payroll".* (\S+)', text)
+                        if name.startswith(("usage", "quota"))}
             poll_until(usage, 15, "the usage")
             self.assertEqual(usage(), {"usage_total_bytes": 300, "usage_object_total": 1, "usage_version_total": 4,
                                        "usage_deletemarker_total": 1, "quota_total_bytes": 5000})

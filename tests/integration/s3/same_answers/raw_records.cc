@@ -16,6 +16,7 @@
 #include "catalog/records/records.h"
 #include "catalog/records/sealing_keys.h"
 #include "catalog/records/storage.h"
+#include "catalog/usage/ledger.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/objects/key.h"
@@ -125,6 +126,7 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
   RequireOk(s3::RecordBucketDeletion(store.client(), "unused", deleted));
   RequireOk(client::Records(store.client(), "job_reports")
                 .Write("a gateway", {{"problems", Json::array()}}, 0));
+  RequireOk(usage::Ledger(store.client(), nullptr).BeginHour(absl::Now()));
 }
 
 void AddUnknownFields(TestStore& store, Rng& rng, bool at_limits) {

@@ -67,6 +67,22 @@ Series Translate(const metrics::Samples& own, absl::string_view path) {
   return result;
 }
 
+TEST(MetricsNamesTest, SumsRequestsByBucketAndOperation) {
+  metrics::Samples own;
+  for (const char* code : {"ok", "4xx"}) {
+    own.Counter("ballast_bucket_requests_total", "", 2,
+                {{"bucket", "a"}, {"operation", "GetObject"}, {"code", code}});
+  }
+  own.Counter("ballast_bucket_sent_bytes_total", "", 7, {{"bucket", "b"}});
+  EXPECT_EQ(Translate(own, "/minio/v2/metrics/bucket"),
+            (Series{{"minio_bucket_requests_total a getobject s", 4},
+                    {"minio_bucket_requests_4xx_errors_total a getobject s", 2},
+                    {"minio_bucket_traffic_sent_bytes b s", 7}}));
+  EXPECT_EQ(Translate(own, "/minio/metrics/v3/bucket/api/a"),
+            (Series{{"minio_bucket_api_total a GetObject s s3", 4},
+                    {"minio_bucket_api_4xx_errors_total a GetObject s s3", 2}}));
+}
+
 TEST(MetricsNamesTest, SumsRequestsByOperationWithoutHealthChecks) {
   metrics::Samples own;
   for (const char* operation : {"UploadPart", "Health"}) {
