@@ -83,6 +83,14 @@ groups:
           summary: "The metadata's disk has {{ $value | humanize1024 }}B left"
           action: Free space on that file system. Writes are refused when it is full.
 
+      - alert: BallastQuotaNearlyFull
+        expr: max by (job, bucket) (ballast_bucket_used_bytes / ballast_bucket_quota_bytes) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The bucket {{ $labels.bucket }} uses {{ $value | humanizePercentage }} of its quota"
+          action: Delete objects or old versions, or raise the quota with 'ballast bucket quota'.
+
       - alert: BallastDiskFailed
         expr: >
           count by (job, instance, disk) (

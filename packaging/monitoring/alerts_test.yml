@@ -533,6 +533,29 @@ tests:
               summary: A machine or disk is down, and one more failure would stop the store or lose data
               action: Take nothing else offline. Bring it back or replace it; 'ballast status' names it.
 
+  - name: a quota that is nearly full is reported once for all machines
+    interval: 1m
+    input_series:
+      - series: 'ballast_bucket_used_bytes{job="ballast", instance="a", bucket="photos"}'
+        values: 90x5 95x20
+      - series: 'ballast_bucket_quota_bytes{job="ballast", instance="a", bucket="photos"}'
+        values: 100x26
+      - series: 'ballast_bucket_used_bytes{job="ballast", instance="b", bucket="photos"}'
+        values: 90x5 95x20
+      - series: 'ballast_bucket_quota_bytes{job="ballast", instance="b", bucket="photos"}'
+        values: 100x26
+      - series: 'ballast_bucket_used_bytes{job="ballast", instance="a", bucket="unlimited"}'
+        values: 1000x26
+    alert_rule_test:
+      - {alertname: BallastQuotaNearlyFull, eval_time: 12m, exp_alerts: []}
+      - alertname: BallastQuotaNearlyFull
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast, bucket: photos}
+            exp_annotations:
+              summary: The bucket photos uses 95% of its quota
+              action: Delete objects or old versions, or raise the quota with 'ballast bucket quota'.
+
   - name: a check that keeps failing
     interval: 1m
     input_series:
