@@ -40,10 +40,10 @@ test("a viewer has no controls, and loses the page with its key", async ({ page,
   await expect(page.getByRole("alert")).toContainText("Your session has ended");
 });
 
-test("a user sees only buckets @full", async ({ page, store, open }) => {
+test("a user sees only buckets and usage @full", async ({ page, store, open }) => {
   await store.ballast("user", "create", "session-user");
   await open("/disks", { key: await store.createKey("--user", "session-user") });
-  await expect(navigation(page)).toHaveText(["Buckets"]);
+  await expect(navigation(page)).toHaveText(["Buckets", "Usage"]);
   await expect(page).toHaveURL(/#\/buckets$/);
 });
 

@@ -20,6 +20,7 @@ export interface Session {
   manages_keys?: boolean;
   may_trace: boolean;
   may_read_log: boolean;
+  may_see_usage: boolean;
 }
 
 export const SessionContext = createContext<Session | null>(null);

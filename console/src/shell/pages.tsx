@@ -3,6 +3,7 @@
 import {
   IconActivity,
   IconBucket,
+  IconChartBar,
   IconCopy,
   IconGauge,
   IconKey,
@@ -22,12 +23,14 @@ import { GroupsPage } from "../groups/GroupsPage";
 import { IntegrationsPage } from "../integrations/IntegrationsPage";
 import { OverviewPage } from "../overview/OverviewPage";
 import { ReplicationPage } from "../replication/ReplicationPage";
+import { UsagePage } from "../usage/UsagePage";
 
 const pages = [
   { label: "Overview", to: "/overview", rest: "", Icon: IconGauge, Page: OverviewPage },
   { label: "Buckets", to: "/buckets", rest: "/*", Icon: IconBucket, Page: BucketRoutes },
   { label: "Deleted data", to: "/deleted", rest: "", Icon: IconRestore, Page: DeletedPage },
   { label: "Activity", to: "/activity", rest: "/*", Icon: IconActivity, Page: ActivityPage },
+  { label: "Usage", to: "/usage", rest: "", Icon: IconChartBar, Page: UsagePage },
   { label: "Replication", to: "/replication", rest: "", Icon: IconCopy, Page: ReplicationPage },
   { label: "Disks", to: "/disks", rest: "/:id?", Icon: IconServer2, Page: DisksPage },
   { label: "Metadata", to: "/groups", rest: "", Icon: IconTopologyStar3, Page: GroupsPage },
@@ -37,8 +40,12 @@ const pages = [
 const ownKeys = { label: "My keys", to: "/keys", rest: "", Icon: IconKey, Page: OwnKeysPage };
 
 /** The pages that a session can use, its start page first. The server checks every request itself. */
-export function pagesFor({ role, manages_keys, may_trace, may_read_log }: Session) {
-  const rights: Record<string, boolean> = { "/buckets": true, "/activity": may_trace || may_read_log };
+export function pagesFor({ role, manages_keys, may_trace, may_read_log, may_see_usage }: Session) {
+  const rights: Record<string, boolean> = {
+    "/buckets": true,
+    "/activity": may_trace || may_read_log,
+    "/usage": may_see_usage,
+  };
   return [
     ...pages.filter((page) => rights[page.to] ?? role !== "user"),
     ...(role === "user" && manages_keys ? [ownKeys] : []),
