@@ -7,6 +7,8 @@ Each ballastd runs in a network namespace, on this machine's disk.
               used. The time is the client's, for a new connection, with and without gzip.
   throughput  1 KiB GETs of two ballastd that take turns. One has request metrics and is scraped every second; the
               other has --no-request-metrics and is not scraped. The ratio is the median of the ratios of pairs.
+  usage       1 KiB GETs from one bucket and from 10,000, of two ballastd that take turns. One has --no-usage. A turn
+              lasts as long as the interval at which usage is stored, so it includes that cost.
   idle        Resident memory and CPU of a new ballastd with default settings, on one disk and on six."""
 
 import argparse
@@ -116,6 +118,22 @@ def throughput(arguments: argparse.Namespace) -> Rows:
              "percent": 100 * statistics.median(ratios), "lowest": 100 * min(ratios), "highest": 100 * max(ratios)}]
 
 
+def usage_cost(arguments: argparse.Namespace) -> Rows:
+    rows = []
+    turns = argparse.Namespace(rounds=max(1, arguments.rounds // 2), seconds=1 if arguments.quick else 30)
+    with running(arguments, 1, ["--no-usage"]) as plain, running(arguments, 1, []) as counting:
+        stores = [Store(plain, turns), Store(counting, turns)]
+        for buckets in (1, 100 if arguments.quick else 10_000):
+            names = [f"/usage-{key % buckets}/{key}" for key in range(max(KEYS, buckets))]
+            paths = [[store.sign("GET", name) for name in names] for store in stores]
+            for store, own in zip(stores, paths):
+                store.put([store.sign("PUT", f"/usage-{bucket}") for bucket in range(buckets)])
+                store.put([store.sign("PUT", name) for name in names], bytes(1024))
+                store.rate("GET", own, 0, CONNECTIONS, 1)  # warms up
+            rows += stores[1].compare(f"GET 1 KiB, buckets: {buckets}", "GET", paths, 0, CONNECTIONS, stores[0])
+    return rows
+
+
 def usage(machine: Machine) -> tuple[float, float]:
     """CPU seconds and resident MiB of its ballastd."""
     fields = Path(f"/proc/{machine.processes['ballastd'].pid}/stat").read_text().rsplit(")", 1)[1].split()
@@ -133,7 +151,8 @@ def idle(arguments: argparse.Namespace) -> Rows:
             for disks, (cpu_before, _), (cpu, resident) in zip(("one disk", "six disks"), before, after)]
 
 
-PARTS: dict[str, Callable[[argparse.Namespace], Rows]] = {"scrape": scrape, "throughput": throughput, "idle": idle}
+PARTS: dict[str, Callable[[argparse.Namespace], Rows]] = {
+    "scrape": scrape, "throughput": throughput, "usage": usage_cost, "idle": idle}
 
 
 def main() -> None:
