@@ -77,7 +77,6 @@ bool ExpendableLoop::DeleteIfLost(const Shard& shard, const ObjectRecord& object
   command.set_shard(shard.id().value());
   command.set_wall_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(leader_.WallNow())));
   command.mutable_undo()->set_default_window_ms(grace_ms);
-  command.mutable_event_origin()->set_type(mlog::EVENT_TYPE_EXPIRY);
   mlog::Command::Delete& op = *command.mutable_delete_object();
   op.set_key(std::string(object.key()));
   op.set_if_generation_match(object.generation().value());
