@@ -17,25 +17,27 @@ namespace {
 
 constexpr uint64_t kClassFillingPct = 85;
 
-// Without a label and a protection, a class asks nothing of the disks that the store does not.
-std::string LackOfClass(const v1::Registry& registry, const v1::ClassRule& rule) {
-  return rule.label().empty() && !rule.has_protection() ? "" : WhyClassLacksDisks(registry, rule);
-}
-
-absl::Status CheckClassFits(const v1::Registry& registry, const v1::ClassRule& rule,
-                            ErasureProfile fixed) {
+// Why the class cannot have the profile that was set for it; empty if it can.
+std::string LackForProfile(const v1::Registry& registry, const v1::ClassRule& rule) {
+  const auto& of_store = registry.settings().protections();
+  const bool is_standard = StorageClassNamed(rule.name()) == StorageClass::kStandard;
+  const ErasureProfile fixed =
+      ErasureProfile::Of(is_standard && !of_store.empty() ? of_store[0] : rule.protection());
   const auto disks = std::ranges::count_if(registry.servers(), [&](const auto& server) {
-    return server.state() == v1::SERVER_STATE_ACTIVE &&
+    return server.state() == v1::SERVER_STATE_ACTIVE && !WasReplaced(registry, server) &&
            (rule.label().empty() || DiskLabel(server) == rule.label());
   });
-  std::string why = LackOfClass(registry, rule);
-  if (std::cmp_less(disks, fixed.fragments())) {
-    why = absl::StrCat(fixed.ToString(), " needs ", fixed.fragments(), " disks, and ", rule.name(),
-                       " would have ", disks);
-  }
-  if (why.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      why + "; add or label disks ('ballast disk label'), or lower --survive");
+  if (!fixed.coded() || std::cmp_greater_equal(disks, fixed.fragments())) return "";
+  return absl::StrCat(rule.name(), " needs ", fixed.fragments(), " disks",
+                      rule.label().empty() ? "" : " with the label ", rule.label(), " for ",
+                      fixed.ToString(), ", and the store has ", disks);
+}
+
+// Without a label and a protection, a class asks nothing of the disks that the store does not.
+std::string LackOfClass(const v1::Registry& registry, const v1::ClassRule& rule) {
+  if (rule.label().empty() && !rule.has_protection()) return "";
+  const std::string why = WhyClassLacksDisks(registry, rule);
+  return why.empty() ? LackForProfile(registry, rule) : why;
 }
 
 }  // namespace
@@ -73,11 +75,14 @@ Findings AssessClasses(const ClusterStatus& status,
     const Remedy add_disks{rule.label().empty() ? "add disks"
                                                 : "add disks with the label " + rule.label()};
     if (const std::string why = LackOfClass(status.registry, rule); !why.empty()) {
+      const bool leaves =
+          !rule.label().empty() && !WhyClassLacksDisks(status.registry, rule).empty();
       findings.push_back(MakeFinding(
           Finding::CODE_CLASS_LACKS_DISKS, Finding::SEVERITY_WARNING, {},
-          absl::StrCat("the class ", why, rule.label().empty() ? "" : ", so it uses all disks"),
+          absl::StrCat("the class ", why,
+                       leaves ? ", so it uses all disks" : ", so it uses another layout"),
           add_disks));
-      continue;
+      if (leaves) continue;
     }
     if (rule.label().empty()) continue;
     const StorageClass of = StorageClassNamed(rule.name());
@@ -91,14 +96,27 @@ Findings AssessClasses(const ClusterStatus& status,
                                      add_disks));
     }
     if (const uint64_t bytes = StateOfClass(groups, of).misplaced_bytes(); bytes > 0) {
-      findings.push_back(
-          MakeFinding(Finding::CODE_CLASS_MISPLACED, Finding::SEVERITY_NOTICE, {},
-                      absl::StrCat(FormatBytes(bytes), " of the class ", rule.name(),
-                                   " are on other disks, and move when those with the label ",
-                                   rule.label(), " can take them")));
+      findings.push_back(MakeFinding(
+          Finding::CODE_CLASS_MISPLACED, Finding::SEVERITY_NOTICE, {},
+          absl::StrCat("copies and fragments with ", FormatBytes(bytes), " of the class ",
+                       rule.name(), " are on other disks, and move when those with the label ",
+                       rule.label(), " can take them")));
     }
   }
   return findings;
+}
+
+void ForgetClass(absl::string_view name, v1::Settings& settings) {
+  auto& classes = *settings.mutable_classes();
+  const auto found = std::ranges::find(classes, name, &v1::ClassRule::name);
+  if (found != classes.end()) classes.erase(found);
+}
+
+void SetStoreProtection(const v1::UpdateSettingsRequest& update, v1::Settings& settings) {
+  if (update.has_default_replicas()) settings.set_default_replicas(update.default_replicas());
+  if (!update.has_set_protection() || !update.set_protection().bucket().empty()) return;
+  if (settings.protections().empty()) settings.add_protections();
+  *settings.mutable_protections(0) = update.set_protection();
 }
 
 absl::Status CheckClassesKeepDisks(const v1::Registry& before, const v1::Registry& after) {
@@ -111,42 +129,45 @@ absl::Status CheckClassesKeepDisks(const v1::Registry& before, const v1::Registr
   return absl::OkStatus();
 }
 
-absl::StatusOr<v1::UpdateSettingsRequest> PlanClass(const v1::Registry& registry,
-                                                    v1::ClassRule rule,
-                                                    const std::optional<v1::Protection>& protection,
+absl::StatusOr<v1::UpdateSettingsRequest> PlanClass(v1::Registry& registry, v1::ClassRule rule,
+                                                    std::optional<std::string> erasure,
                                                     std::optional<uint32_t> failures) {
   RETURN_IF_ERROR(ValidateClassName(rule.name()));
   RETURN_IF_ERROR(ValidateDiskLabel(rule.label()));
   const bool is_standard = StorageClassNamed(rule.name()) == StorageClass::kStandard;
-  if (rule.expendable() && (is_standard || protection.has_value())) {
+  const bool protects = erasure.has_value() || failures.has_value();
+  if (rule.expendable() && (is_standard || protects)) {
     return absl::InvalidArgumentError(is_standard
                                           ? "STANDARD cannot be expendable"
                                           : "--expendable excludes --survive and --erasure");
   }
   v1::UpdateSettingsRequest update;
   v1::Registry after = registry;
-  if (protection.has_value()) {
-    ASSIGN_OR_RETURN(update, PlanProtection(registry.settings(), *protection, failures));
-    const uint32_t replicas = update.has_default_replicas()
-                                  ? update.default_replicas()
-                                  : registry.settings().default_replicas();
+  v1::Settings& settings = *after.mutable_settings();
+  if (protects) {
+    ASSIGN_OR_RETURN(const v1::Protection protection, ParseErasure(erasure.value_or("auto")));
+    ASSIGN_OR_RETURN(update, PlanProtection(settings, protection, failures));
     if (is_standard) {
-      after.mutable_settings()->set_default_replicas(replicas);
+      SetStoreProtection(update, settings);
     } else {
+      const uint32_t replicas =
+          update.has_default_replicas() ? update.default_replicas() : settings.default_replicas();
       *rule.mutable_protection() = std::exchange(update, {}).set_protection();
       rule.mutable_protection()->set_failures(replicas - 1);
     }
   } else if (rule.expendable()) {
     rule.mutable_protection();
   }
-  RETURN_IF_ERROR(
-      CheckClassFits(after, rule, ErasureProfile::Of(protection.value_or(v1::Protection()))));
-  auto& others = *after.mutable_settings()->mutable_classes();
-  others.erase(std::remove_if(others.begin(), others.end(),
-                              [&](const v1::ClassRule& old) { return old.name() == rule.name(); }),
-               others.end());
+  std::string why = LackForProfile(after, rule);
+  if (why.empty()) why = LackOfClass(after, rule);
+  if (!why.empty()) {
+    return absl::FailedPreconditionError(
+        why + "; add or label disks ('ballast disk label'), or choose another protection");
+  }
+  ForgetClass(rule.name(), settings);
   RETURN_IF_ERROR(CheckClassesKeepDisks(registry, after));
-  *update.mutable_set_class() = std::move(rule);
+  *settings.add_classes() = *update.mutable_set_class() = std::move(rule);
+  registry = std::move(after);
   return update;
 }
 

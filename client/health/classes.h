@@ -26,14 +26,28 @@ v1::ProtectionState::Class StateOfClass(const std::vector<MaintenanceClient::OfG
 Findings AssessClasses(const ClusterStatus& status,
                        const std::vector<MaintenanceClient::OfGroup>& groups);
 
+// These two predict a change of the settings.
+void ForgetClass(absl::string_view name, v1::Settings& settings);
+void SetStoreProtection(const v1::UpdateSettingsRequest& update, v1::Settings& settings);
+
 // FAILED_PRECONDITION if a change of labels or settings takes a class's disks away.
 absl::Status CheckClassesKeepDisks(const v1::Registry& before, const v1::Registry& after);
 
-// The update that defines a class. `protection` and `failures` are as in PlanProtection; without the first, the class
+// The update that defines a class, which it also applies to `registry`. Without `erasure` and `failures`, the class
 // follows the store. FAILED_PRECONDITION if the disks cannot protect it, or then another class.
-absl::StatusOr<v1::UpdateSettingsRequest> PlanClass(const v1::Registry& registry,
-                                                    v1::ClassRule rule,
-                                                    const std::optional<v1::Protection>& protection,
+absl::StatusOr<v1::UpdateSettingsRequest> PlanClass(v1::Registry& registry, v1::ClassRule rule,
+                                                    std::optional<std::string> erasure,
                                                     std::optional<uint32_t> failures);
+
+// The same for an admin.ClassDefinition.
+template <typename Definition>
+absl::StatusOr<v1::UpdateSettingsRequest> PlanClass(v1::Registry& registry, const Definition& of) {
+  v1::ClassRule rule;
+  rule.set_name(of.name());
+  rule.set_label(of.label());
+  rule.set_expendable(of.expendable());
+  return PlanClass(registry, rule, of.has_erasure() ? std::optional(of.erasure()) : std::nullopt,
+                   of.has_survive() ? std::optional(of.survive()) : std::nullopt);
+}
 
 }  // namespace ballast::client

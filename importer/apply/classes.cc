@@ -3,12 +3,16 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/server_names.h"
+#include "client/health/classes.h"
 #include "client/health/protection.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/cluster/class_map.h"
 #include "common/types/limits.h"
@@ -29,6 +33,113 @@ bool IsDefinedAs(const ClassDefinition& stored, const ClassDefinition& wanted) {
          (!wanted.has_survive() || stored.survive() == wanted.survive()) &&
          (!wanted.has_erasure() || stored.erasure() == wanted.erasure());
 }
+
+class ClassPlan {
+ public:
+  ClassPlan(const Document& document, const AdminCall& admin)
+      : document_(document), admin_(admin) {}
+
+  // Finds the changes, and checks the state that all of them give.
+  absl::Status Make() {
+    v1::admin::ListServersRequest list;
+    list.set_registered_only(true);
+    v1::admin::ListServersResponse listed;
+    v1::Registry before;
+    RETURN_IF_ERROR(admin_(list, listed));
+    RETURN_IF_ERROR(admin_(v1::admin::GetSettingsRequest(), *before.mutable_settings()));
+    RETURN_IF_ERROR(admin_(v1::admin::ListClassesRequest(), stored_));
+    for (const auto& server : listed.servers()) *before.add_servers() = server.registered();
+    v1::Registry after = before;
+    for (const auto& [wanted, line] : document_.classes) {
+      client::ForgetClass(wanted.name(), *after.mutable_settings());
+    }
+    for (const auto& disk : document_.disks) RETURN_IF_ERROR(PlanLabel(disk, after));
+    RETURN_IF_ERROR(client::CheckClassesKeepDisks(before, after));
+    for (const auto& [wanted, line] : document_.classes) {
+      line_ = line;
+      const ClassDefinition* const stored = Stored(wanted.name());
+      const bool differs = stored == nullptr || !IsDefinedAs(*stored, wanted);
+      if (differs || !labels_.empty()) RETURN_IF_ERROR(client::PlanClass(after, wanted).status());
+      if (differs) changes_.push_back({"class", wanted.name(), stored == nullptr, {}});
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Run() {
+    bool released = false;
+    for (const auto* const disk : labels_) {
+      line_ = disk->line;
+      v1::admin::ChangedServers changed;
+      absl::Status status = admin_(disk->value, changed);
+      if (absl::IsFailedPrecondition(status) && !std::exchange(released, true)) {
+        RETURN_IF_ERROR(ReleaseDisks());
+        status = admin_(disk->value, changed);
+      }
+      RETURN_IF_ERROR(status);
+    }
+    for (const auto& [wanted, line] : document_.classes) {
+      line_ = line;
+      const ClassDefinition* const stored = Stored(wanted.name());
+      if (released || stored == nullptr || !IsDefinedAs(*stored, wanted))
+        RETURN_IF_ERROR(Set(wanted));
+    }
+    return absl::OkStatus();
+  }
+
+  const std::vector<Report::Change>& changes() const { return changes_; }
+  // Of the entry that has failed.
+  int line() const { return line_; }
+
+ private:
+  using Disk = AtLine<v1::admin::LabelServersRequest>;
+
+  absl::Status PlanLabel(const Disk& disk, v1::Registry& registry) {
+    line_ = disk.line;
+    const std::string& name = disk.value.servers(0);
+    const auto named = client::MatchServers(registry, name);
+    if (named.empty()) return absl::NotFoundError("there is no disk " + ShellWord(name));
+    if (named.back().label() == disk.value.label()) return absl::OkStatus();
+    std::ranges::find(*registry.mutable_servers(), named.back().server_id(),
+                      &v1::RegisteredServer::server_id)
+        ->set_label(disk.value.label());
+    labels_.push_back(&disk);
+    changes_.push_back({"disk", name, false, {}});
+    return absl::OkStatus();
+  }
+
+  // The classes of the file use all disks for a moment, because the store refuses a step that leaves one too few.
+  absl::Status ReleaseDisks() {
+    for (const auto& [wanted, line] : document_.classes) {
+      if (const ClassDefinition* const stored = Stored(wanted.name())) {
+        ClassDefinition unlabelled = *stored;
+        unlabelled.clear_label();
+        RETURN_IF_ERROR(Set(unlabelled));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Set(const ClassDefinition& definition) {
+    v1::admin::SetClassRequest request;
+    *request.mutable_definition() = definition;
+    v1::admin::ClassReport report;
+    return admin_(request, report);
+  }
+
+  const ClassDefinition* Stored(absl::string_view name) const {
+    for (const auto& one : stored_.classes()) {
+      if (one.definition().name() == name) return &one.definition();
+    }
+    return nullptr;
+  }
+
+  const Document& document_;
+  const AdminCall& admin_;
+  v1::admin::ClassReport stored_;
+  std::vector<const Disk*> labels_;  // that differ
+  std::vector<Report::Change> changes_;
+  int line_ = 1;
+};
 
 }  // namespace
 
@@ -71,50 +182,18 @@ ClassDefinition ReadClassEntry(const Node& node, Problems& problems) {
 
 absl::Status ApplyClasses(const Document& document, const AdminCall& admin, Mode mode,
                           Report& report) {
-  const auto change = [&](const Report::Change& what, int line, const auto& request,
-                          google::protobuf::Message&& response) {
-    const absl::Status status = mode == Mode::kDryRun ? absl::OkStatus() : admin(request, response);
-    if (status.ok()) {
-      report.changes.push_back(what);
-    } else if (mode == Mode::kStart) {
-      report.warnings.push_back(
-          Located(document.path, line, absl::StrCat("NOT applied: ", status.message())));
-    } else {
-      return absl::FailedPreconditionError(Located(document.path, line, status.message()));
-    }
-    return absl::OkStatus();
-  };
-  v1::Registry registry;
-  if (!document.disks.empty()) {
-    v1::admin::ListServersRequest list;
-    list.set_registered_only(true);
-    v1::admin::ListServersResponse listed;
-    RETURN_IF_ERROR(admin(list, listed));
-    for (const auto& server : listed.servers()) *registry.add_servers() = server.registered();
-  }
-  for (const auto& [wanted, line] : document.disks) {
-    const auto named = client::MatchServers(registry, wanted.servers(0));
-    if (!named.empty() && named.back().label() == wanted.label()) {
-      ++report.unchanged;
-    } else {
-      RETURN_IF_ERROR(change({"disk", wanted.servers(0), false, {}}, line, wanted,
-                             v1::admin::ChangedServers()));
-    }
-  }
-  v1::admin::ClassReport stored;
-  if (!document.classes.empty()) RETURN_IF_ERROR(admin(v1::admin::ListClassesRequest(), stored));
-  for (const auto& [wanted, line] : document.classes) {
-    const auto found = std::ranges::find(stored.classes(), wanted.name(),
-                                         [](const auto& one) { return one.definition().name(); });
-    const bool is_new = found == stored.classes().end();
-    if (!is_new && IsDefinedAs(found->definition(), wanted)) {
-      ++report.unchanged;
-      continue;
-    }
-    v1::admin::SetClassRequest request;
-    *request.mutable_definition() = wanted;
-    RETURN_IF_ERROR(
-        change({"class", wanted.name(), is_new, {}}, line, request, v1::admin::ClassReport()));
+  if (document.disks.empty() && document.classes.empty()) return absl::OkStatus();
+  ClassPlan plan(document, admin);
+  absl::Status status = plan.Make();
+  if (status.ok() && mode != Mode::kDryRun) status = plan.Run();
+  if (status.ok()) {
+    report.changes.append_range(plan.changes());
+    report.unchanged += document.disks.size() + document.classes.size() - plan.changes().size();
+  } else if (mode == Mode::kStart) {
+    report.warnings.push_back(
+        Located(document.path, plan.line(), absl::StrCat("NOT applied: ", status.message())));
+  } else {
+    return {status.code(), Located(document.path, plan.line(), status.message())};
   }
   return absl::OkStatus();
 }

@@ -13,7 +13,7 @@ namespace ballast::apply {
 v1::admin::LabelServersRequest ReadDiskEntry(const Node& node, Problems& problems);
 v1::admin::ClassDefinition ReadClassEntry(const Node& node, Problems& problems);
 
-// Sets the labels and then the classes that differ, and adds them to `report`. At a start, other machines may not have
+// Checks and sets the labels and classes that differ, and adds them to `report`. At a start, other machines may not have
 // joined yet, so what the store refuses is only a warning.
 absl::Status ApplyClasses(const Document& document, const AdminCall& admin, Mode mode,
                           Report& report);

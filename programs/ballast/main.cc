@@ -78,7 +78,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});
   verbs.Section("replication to another store", {"destination", "replicate"});
   verbs.Section("diagnosis", {"explain", "trace", "usage", "fsck", "copies", "health"});
-  verbs.Section("tuning", {"settings", "rebalance", "repair", "free", "clock"});
+  verbs.Section("tuning", {"settings", "class", "rebalance", "repair", "free", "clock"});
   verbs.Section("groups of masters, shards and routing",
                 {"group", "shards", "shard", "migrations", "member", "pool"});
 }

@@ -85,22 +85,10 @@ absl::StatusOr<api::ClassReport> ListClasses(Call& call, const api::ListClassesR
 }
 
 absl::StatusOr<api::ClassReport> SetClass(Call& call, const api::SetClassRequest& request) {
-  const api::ClassDefinition& definition = request.definition();
-  ASSIGN_OR_RETURN(const auto known, call.AskController<v1::WatchResponse>(v1::WatchRequest()));
-  v1::ClassRule rule;
-  rule.set_name(definition.name());
-  rule.set_label(definition.label());
-  rule.set_expendable(definition.expendable());
-  std::optional<v1::Protection> protection;
-  std::optional<uint32_t> failures;
-  if (definition.has_survive()) failures = definition.survive();
-  if (definition.has_survive() || definition.has_erasure()) {
-    ASSIGN_OR_RETURN(
-        protection, client::ParseErasure(definition.has_erasure() ? definition.erasure() : "auto"));
-  }
+  ASSIGN_OR_RETURN(auto known, call.AskController<v1::WatchResponse>(v1::WatchRequest()));
   RETURN_IF_ERROR(client::CheckRecordLevel(call.client, kClassesLevel, &call.cancel));
   ASSIGN_OR_RETURN(const v1::UpdateSettingsRequest update,
-                   client::PlanClass(known.registry(), rule, protection, failures));
+                   client::PlanClass(*known.mutable_registry(), request.definition()));
   RETURN_IF_ERROR(call.client.controller().UpdateSettings(update).status());
   return ListClasses(call, {});
 }

@@ -99,11 +99,9 @@ absl::StatusOr<api::ProtectionReport> SetProtection(Call& call,
                                                  *update.mutable_set_protection())
                         : CheckFit(update.set_protection(), known.registry()));
   }
-  if (update.has_default_replicas()) {
-    v1::Registry after = known.registry();
-    after.mutable_settings()->set_default_replicas(update.default_replicas());
-    RETURN_IF_ERROR(client::CheckClassesKeepDisks(known.registry(), after));
-  }
+  v1::Registry after = known.registry();
+  client::SetStoreProtection(update, *after.mutable_settings());
+  RETURN_IF_ERROR(client::CheckClassesKeepDisks(known.registry(), after));
   RETURN_IF_ERROR(call.client.controller().UpdateSettings(update).status());
   ASSIGN_OR_RETURN(api::ProtectionReport report, ReadProtection(call));
   if (!request.inherit()) WarnOfMissingBucket(call, request.bucket(), /*has_rule=*/true, report);

@@ -59,7 +59,7 @@ std::string WhyClassLacksDisks(const v1::Registry& registry, const v1::ClassRule
       rule.label().empty() ? "" : absl::StrCat(" with the label ", rule.label());
   if (disks < replicas) {
     return absl::StrCat(rule.name(), " needs ", replicas, replicas == 1 ? " disk" : " disks", which,
-                        " to survive ", replicas - 1, ", and the store has ", disks);
+                        replicas == 1 ? "" : " for its copies", ", and the store has ", disks);
   }
   const size_t domains = std::min(
       {replicas, all_domains.size(), std::max<size_t>(VotersFor(all_domains.size()) / 2, 1) + 1});

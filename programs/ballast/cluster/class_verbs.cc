@@ -70,6 +70,7 @@ absl::Status CheckClassFlags(const ClassFlags& flags) {
   if (flags.protects() + flags.expendable + flags.inherit > 1) {
     return Misuse("give --survive and --erasure, or --expendable, or --inherit");
   }
+  if (flags.label == "") return Misuse("--label is empty; for every disk, give --label all");
   return ValidateClassName(flags.Name());
 }
 

@@ -207,6 +207,7 @@ void AddDiskStateVerbs(Verbs& verbs) {
       .Footer("Example: ballast disk undrain 10.0.0.5:7600");
   const auto label = std::make_shared<std::string>();
   const auto set_label = [label](Command& command) {
+    if (label->empty()) return Misuse("LABEL is empty; to remove a label, give auto");
     api::LabelServersRequest request;
     request.set_label(*label == "auto" ? "" : *label);
     return SetState(command, "label " + *label, request);

@@ -127,12 +127,16 @@ std::string AffectedCountNote(const api::GetStatusResponse& status, uint64_t aff
 }
 
 // "7.4 GiB at most for new objects, with 3 copies". Requires: has_usable_bytes().
-std::string UsableText(const v1::Capacity& capacity) {
+std::string UsableText(const api::GetStatusResponse& status) {
+  const v1::Capacity& capacity = status.capacity();
   const uint32_t parity = capacity.parity_fragments();
   return absl::StrCat(FormatBytes(capacity.usable_bytes()), " at most for new objects, with ",
                       capacity.data_fragments() > 1
                           ? absl::StrCat(capacity.data_fragments(), "+", parity, " erasure coding")
-                          : Quantity(parity + 1, "copy", "copies"));
+                          : Quantity(parity + 1, "copy", "copies"),
+                      status.settings().classes().empty()
+                          ? ""
+                          : ", on the disks of all classes; for each: ballast class list");
 }
 
 std::string MostUrgentFindingLines(Findings findings) {
@@ -256,7 +260,7 @@ std::string StatusSummaryText(const api::GetStatusResponse& status) {
       AffectedCountNote(
           status, std::max({redundancy.objects_below_wanted(), redundancy.objects_unavailable(),
                             redundancy.objects_on_one_machine()})),
-      "usable    ", capacity.has_usable_bytes() ? UsableText(capacity) : "not known now", "\n",
+      "usable    ", capacity.has_usable_bytes() ? UsableText(status) : "not known now", "\n",
       ReplicationSummaryLines(status.replication()), ActivityLine(status),
       lacks_groups ? "problem   no master has joined yet; run: ballast group join 1 HOST:PORT\n"
                    : "",
@@ -354,7 +358,7 @@ std::string RedundancyText(const api::GetStatusResponse& status) {
                 redundancy.objects_on_one_machine(), redundancy.objects_with_one_copy()});
   absl::StrAppend(&text, StoredLine(status), AffectedCountNote(status, affected));
   if (status.capacity().has_usable_bytes()) {
-    absl::StrAppend(&text, "usable    ", UsableText(status.capacity()), "\n");
+    absl::StrAppend(&text, "usable    ", UsableText(status), "\n");
   }
   for (const v1::Finding& finding : status.findings()) {
     if (finding.code() == v1::Finding::CODE_BACKUPS_ON_DATA_DISKS ||

@@ -311,11 +311,11 @@ ErasureProfile ProtectionPolicy::Resolve(absl::string_view bucket, StorageClass 
 StorageClass ProtectionPolicy::ClassFor(const Shard& shard, absl::string_view key,
                                         StorageClass named) const {
   if (!classes_.defines(named)) return StorageClass::kStandard;
-  const mlog::BucketRules* const rules =
-      classes_.expendable(named) ? shard.FindRules(BucketOfKey(key)) : nullptr;
+  if (!classes_.expendable(named)) return named;
+  const mlog::BucketRules* const rules = shard.FindRules(BucketOfKey(key));
   const bool keeps = rules != nullptr && (rules->versioning() != mlog::VERSIONING_UNSPECIFIED ||
                                           !rules->replication().targets().empty());
-  return keeps ? StorageClass::kStandard : named;
+  return keeps || OwnReplicas(key, named) > 1u ? StorageClass::kStandard : named;
 }
 
 std::optional<uint32_t> ProtectionPolicy::OwnReplicas(absl::string_view key,

@@ -111,6 +111,9 @@ class ClassesTest(ErasureCase):
                 (1, "with the label tape", "class", "set", "GLACIER", "--label", "tape"),
                 (1, "with the label fast", "protection", "--survive", "2"),
                 (1, "with the label fast", "disk", "label", "slow", self.fast[0]),
+                (1, "4 disks with the label slow for 2+2", "disk", "label", "typo", self.slow[0]),
+                (1, "3 disks with the label fast for 2+1", "protection", "--erasure", "2+1"),
+                (2, "is empty", "class", "set", "GLACIER", "--label", ""),
                 (1, "cannot be expendable", "class", "set", "STANDARD", "--expendable"),
                 (1, "lower-case", "disk", "label", "Very Fast", self.fast[0]),
                 (2, "DEEP_ARCHIVE", "class", "set", "COLD", "--label", "slow"),
@@ -161,6 +164,10 @@ class ClassesTest(ErasureCase):
         self.client.put_bucket_versioning(Bucket="versioned", VersioningConfiguration={"Status": "Enabled"})
         self.client.put_object(Bucket="versioned", Key="key", Body=bytes(range(256)) * 800, StorageClass=SCRATCH)
         self.assertGreater(len(holders(self.chunks("key", "versioned")[0])), 1)
+        self.client.create_bucket(Bucket="protected")
+        self.ballast("protection", "protected", "--survive", "1")
+        self.client.put_object(Bucket="protected", Key="key", Body=bytes(range(256)) * 800, StorageClass=SCRATCH)
+        self.assertEqual(self.classes()[SCRATCH]["stored_bytes"], 0)
         self.write("kept", 2 * MIB)
         self.await_healthy()
         claim = self.redundancy()["summary"]
@@ -242,6 +249,18 @@ buckets:
         self.assertEqual((self.places("key"), self.layouts("key")), (set(self.disks[1:]), {"2+1"}))
         self.assertIn(f"moves objects to GLACIER after 90d, old versions to {COLD} after 7d",
                       self.ballast("bucket", "show", BUCKET))
+
+        renamed = (self.scratch / "store.yaml").read_text().replace("slow", "cold")
+        for wrong, text in ((renamed.replace("cold, erasure", "typo, erasure"), "with the label typo"),
+                            (renamed.replace(str(self.disks[3]), "/nowhere"), "no disk /nowhere")):
+            (self.scratch / "store.yaml").write_text(wrong)
+            for flags in (["--dry-run"], []):
+                self.assertIn(text, self.ballast("apply", "store.yaml", *flags, status=1))
+        self.assertIn("3 slow", self.ballast("class", "list"))
+        (self.scratch / "store.yaml").write_text(renamed)
+        self.ballast("apply", "store.yaml")
+        self.assertEqual(self.classes()[COLD]["definition"]["label"], "cold")
+        self.await_on(self.disks[1:], "key")
 
 
 if __name__ == "__main__":

@@ -90,7 +90,7 @@ bool ExpendableLoop::DeleteIfLost(const Shard& shard, const ObjectRecord& object
         deleting_.erase(entry);
         if (!WasExecuted(result)) return;
         ++deleted_[ClassNumber(of)];
-        LogInfo("master.expendable_object_lost", {{"key", key}});
+        LogWarning("master.expendable_object_lost", {{"key", key}});
       }));
   return true;
 }

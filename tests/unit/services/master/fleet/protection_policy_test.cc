@@ -195,7 +195,7 @@ TEST(ClassMapTest, AClassKeepsToItsLabelOnlyIfThoseDisksCanProtectIt) {
 TEST(ClassMapTest, AnOperatorsLabelReplacesTheKernels) {
   v1::Registry registry = LabelledRegistry("assd ahdd", 2);
   EXPECT_EQ(WhyClassLacksDisks(registry, registry.settings().classes(0)),
-            "STANDARD needs 2 disks with the label ssd to survive 1, and the store has 1");
+            "STANDARD needs 2 disks with the label ssd for its copies, and the store has 1");
   registry.mutable_servers(1)->set_label("ssd");
   EXPECT_EQ(WhyClassLacksDisks(registry, registry.settings().classes(0)), "");
 }
