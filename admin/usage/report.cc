@@ -68,6 +68,9 @@ ReportBuilder::ReportBuilder(const v1::admin::ReportUsageRequest& request, const
                              const std::vector<s3::Bucket>& buckets)
     : request_(request), range_(range), owner_(std::move(owner)) {
   for (const s3::Bucket& bucket : buckets) {
+    if (TimeOf(bucket.created_unix_ms) >= range.resolution.BeginOf(range.first)) {
+      new_buckets_.insert(bucket.name);
+    }
     if (request.by() != "tag" || (owner_.has_value() && s3::OwnerOf(bucket) != *owner_)) continue;
     for (const auto& [key, value] : TagsOf(bucket)) {
       if (!request.tag().empty() && key != request.tag()) continue;
@@ -126,7 +129,9 @@ void ReportBuilder::AddStored(int64_t interval, const Record& record) {
     const auto add = [&](Sum& sum) {
       if (std::exchange(sum.measured_in, interval) != interval) sum.numbers.clear_class_bytes();
       AddNumbers(row, sum.numbers);
-      if (measurements_.size() == 1) sum.first_bytes += bytes;
+      // In a new or upgraded store, the first measurement is later than the start of the range.
+      const bool is_new = interval > range_.first && new_buckets_.contains(row.name());
+      if (measurements_.size() == 1 && !is_new) sum.first_bytes += bytes;
       if (interval > range_.first) sum.summed_bytes += static_cast<double>(bytes);
     };
     if (ForEachSum(row, add)) total += bytes;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,7 @@ class ReportBuilder {
   const Range range_;
   const std::optional<std::string> owner_;
   std::map<std::string, std::vector<std::string>> tags_;  // KEY=VALUE, by bucket
+  std::set<std::string> new_buckets_;                     // created within the range
   absl::node_hash_map<std::string, Sum> sums_;
   std::vector<int64_t> measurements_;  // their intervals
   v1::admin::UsageReport report_;

@@ -124,6 +124,23 @@ TEST(UsageReportTest, ARangeHasHoursForAWeekAndDaysBeyond) {
   EXPECT_EQ(plan(-absl::Hours(1)), "refused");
 }
 
+TEST(UsageReportTest, ABucketThatPrecedesTheFirstMeasurementGrewOnlyIfItIsNew) {
+  std::vector<s3::Bucket> buckets(2);
+  buckets[0].name = "new";
+  buckets[0].created_unix_ms = 11 * kDaily.interval_ms;
+  buckets[1].name = "old";
+  Record record;
+  for (const s3::Bucket& bucket : buckets) {
+    record.add_rows()->set_name(bucket.name);
+    record.mutable_rows()->rbegin()->add_class_bytes(5);
+  }
+  usage::ReportBuilder builder(ReportUsageRequest(), {kDaily, 10, 12}, std::nullopt, buckets);
+  builder.AddStored(12, record);
+  const v1::admin::UsageReport report = std::move(builder).Finish();
+  EXPECT_EQ(report.rows(0).growth_bytes(), 5);
+  EXPECT_EQ(report.rows(1).growth_bytes(), 0);
+}
+
 TEST(UsageReportTest, GrowthAndAverageFollowTheMeasurements) {
   const auto measured = [](const std::map<std::string, std::vector<uint64_t>>& buckets) {
     Record record;
