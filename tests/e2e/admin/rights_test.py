@@ -26,6 +26,7 @@ CLIENT = {
     "GetStatus",
     "GetSettings",
     "GetProtection",
+    "ListClasses",
     "WatchProtection",
     "SetReplicas",
     "ListServers",

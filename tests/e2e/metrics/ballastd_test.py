@@ -49,6 +49,7 @@ class BallastdMetricsTest(DiskCase):
         self.serve([self.scratch / "plain", odd], "--bucket-metrics")
         self.store_files(self.client)
         self.call("ballast", "bucket", "quota", "files", "1GiB")
+        self.call("ballast", "class", "set", "GLACIER")
         self.call("ballast", "secure")
         (self.scratch / "secret").write_text(SECRET)
         self.call("ballast", "destination", "add", "here", self.url, "--key", KEY, "--secret-file", "secret")

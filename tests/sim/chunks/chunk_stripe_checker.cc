@@ -54,8 +54,11 @@ std::string PolicyBreach(const master::ProtectionPolicy& policy, const v1::Regis
     const uint32_t replicas = shard.chunks().Get(layout.first)->wanted_replicas();
     for (uint64_t piece = layout.first; piece < layout.end(); ++piece) {
       for (const ServerIndex index : shard.chunks().Get(piece)->LoggedServers()) {
-        const std::string& label = registry.servers(static_cast<int>(index.value()) - 1).label();
-        if (policy.classes().IsHome(of, policy.classes().TierOfLabel(label))) continue;
+        const v1::RegisteredServer& server = registry.servers(static_cast<int>(index.value()) - 1);
+        if (server.state() == v1::SERVER_STATE_REMOVED ||
+            policy.classes().IsHome(of, policy.classes().TierOfLabel(server.label()))) {
+          continue;
+        }
         absl::StrAppend(&out, "\n  ", object.key(), " of ", StorageClassName(of), " has ",
                         ChunkHandle(shard.id(), piece).ToString(), " on server ", index.value());
       }
