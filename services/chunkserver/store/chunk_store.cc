@@ -27,7 +27,7 @@ constexpr uint64_t kFreeBytesForDelayedAllocationMin = GiB(8);
 constexpr absl::string_view kLinkSuffix = ".link";
 
 // Verification reads so much at once.
-constexpr uint64_t kVerifyBytes = MiB(4);
+constexpr uint64_t kVerifyBytes = MiB(1);
 
 absl::Status NoSuchChunk(ChunkHandle handle) {
   return MakeError(v1::REASON_CHUNK_NOT_FOUND,

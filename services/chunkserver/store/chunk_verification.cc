@@ -46,10 +46,6 @@ absl::StatusOr<bool> ChunkVerification::Step(uint64_t bytes_max) {
                                         : std::min(std::max(bytes_max / kBlockBytes, uint64_t{1}),
                                                    blocks - next_block_);
   if (!chunk_->packed) {  // a packed chunk was verified when it was opened
-    // One burst of requests, so that a hard disk with other work seeks only once.
-    for (uint64_t block = next_block_; block < next_block_ + count; ++block) {
-      chunk_->file->StartRead(kChunkPrefixBytes + block * kBlockBytes, kBlockBytes);
-    }
     buffer_.resize(std::max<size_t>(buffer_.size(), count * kBlockBytes));
     ASSIGN_OR_RETURN(const size_t bytes,
                      store_.ReadBlocks(*chunk_, next_block_, count, buffer_.data()));

@@ -359,10 +359,8 @@ uint64_t ConversionLoop::Send(const Conversion& conversion, const Conversion::Or
     return leader_.commands.Label(order.server, order.handle,
                                   LabelOf(task.chunk, NewStripe(conversion, leader_.fleet)));
   }
-  // A transition reads a few SSDs several times, so their rate of rebalancing would starve it.
-  const v1::TrafficClass traffic = task.urgent || task.new_class.has_value()
-                                       ? v1::TRAFFIC_CLASS_REPAIR
-                                       : v1::TRAFFIC_CLASS_REBALANCE;
+  const v1::TrafficClass traffic =
+      task.urgent ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE;
   v1::Command::Replicate replicate;
   if (order.kind == Kind::kDecode) {
     replicate = ParityCheck(NewStripe(conversion, leader_.fleet), traffic);
@@ -376,7 +374,6 @@ uint64_t ConversionLoop::Send(const Conversion& conversion, const Conversion::Or
     derivation.set_index(order.index);
     derivation.set_is_new(task.profile.coded());
   }
-  replicate.set_deferrable(traffic == v1::TRAFFIC_CLASS_REPAIR && !task.urgent);
   replicate.set_total_share_ppm(
       static_cast<uint32_t>(1'000'000 / (AttemptsMax() * task.servers.size())));
   return leader_.commands.Replicate(order.server, order.handle, std::move(replicate));
