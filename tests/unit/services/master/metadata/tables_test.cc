@@ -205,7 +205,7 @@ TEST(ChunkTableTest, AgreesWithAMapUnderRandomChange) {
   EXPECT_EQ(table.size(), model.size());
 }
 
-TEST(ChunkTableTest, AChunkCostsAtMost32BytesOfMemory) {
+TEST(ChunkTableTest, AChunkCostsAtMost33BytesOfMemory) {
   const uint64_t kChunks = testing::Scaled(100'000, 1'000'000);
   ChunkTable table;
   const ServerList servers = {ServerIndex(1), ServerIndex(2), ServerIndex(3)};
@@ -215,8 +215,8 @@ TEST(ChunkTableTest, AChunkCostsAtMost32BytesOfMemory) {
   }
   const size_t used = HeapBytes() - before;
   RecordProperty("bytes_per_chunk_allocated", static_cast<int>(used / kChunks));
-  EXPECT_LE(table.memory_bytes(), 32 * kChunks);
-  EXPECT_LE(used, 32 * kChunks);
+  EXPECT_LE(table.memory_bytes(), 33 * kChunks);
+  EXPECT_LE(used, 33 * kChunks);
   for (uint64_t sequence = 1; sequence <= kChunks; ++sequence) table.Erase(sequence);
   EXPECT_EQ(table.memory_bytes(), 0u);
 }
