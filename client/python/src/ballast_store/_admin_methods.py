@@ -51,10 +51,12 @@ class AdminMethods(AdminCalls):
             rebalance_server_mbps: int | None = None, rebalance_total_mbps: int | None = None,
             rebalance_auto: int | None = None, scrub_days: int | None = None,
             set_protection: m.Protection | dict[str, Any] | None = None, remove_protection: str | None = None,
-            master_groups: int | None = None, compression: int | str | None = None) -> m.Settings:
+            master_groups: int | None = None, compression: int | str | None = None,
+            set_class: m.ClassRule | dict[str, Any] | None = None, remove_class: str | None = None) -> m.Settings:
         """Changes the settings that are present in the request, and returns all. `set_protection`: These two require
         feature level 5. `remove_protection`: of this bucket, which then follows the store. `master_groups`: requires
-        feature level 10. `compression`: requires feature level 13; unspecified: unchanged."""
+        feature level 10. `compression`: requires feature level 13; unspecified: unchanged. `set_class`: These two
+        require feature level 14. `remove_class`: its objects are then stored as STANDARD."""
         return self._call("UpdateSettings", "EFFECT_IDEMPOTENT", m.UpdateSettingsRequest, m.Settings,
                           default_replicas=default_replicas, min_replicas=min_replicas, inline_bytes=inline_bytes,
                           heartbeat_interval_ms=heartbeat_interval_ms, draft_expiry_ms=draft_expiry_ms,
@@ -62,7 +64,8 @@ class AdminMethods(AdminCalls):
                           repair_total_mbps=repair_total_mbps, rebalance_server_mbps=rebalance_server_mbps,
                           rebalance_total_mbps=rebalance_total_mbps, rebalance_auto=rebalance_auto,
                           scrub_days=scrub_days, set_protection=set_protection, remove_protection=remove_protection,
-                          master_groups=master_groups, compression=compression)
+                          master_groups=master_groups, compression=compression, set_class=set_class,
+                          remove_class=remove_class)
 
     def get_protection(self, *, bucket: str | None = None) -> m.ProtectionReport:
         """What data survives and how it is coded, for the store and for each bucket with a rule. `bucket`: only to warn
@@ -81,6 +84,19 @@ class AdminMethods(AdminCalls):
     def watch_protection(self) -> Generator[m.ProtectionReport, None, None]:
         """Reports the conversion of stored data until it is complete."""
         return self._stream("WatchProtection", "EFFECT_READ", m.WatchProtectionRequest, m.ProtectionReport)
+
+    def list_classes(self) -> m.ClassReport:
+        """The storage classes with their space, and the labels of the disks."""
+        return self._call("ListClasses", "EFFECT_READ", m.ListClassesRequest, m.ClassReport)
+
+    def set_class(self, *, definition: m.ClassDefinition | dict[str, Any] | None = None) -> m.ClassReport:
+        """Defines a storage class. Its objects move in the background. FAILED_PRECONDITION: its disks cannot protect
+        it. `definition`: replaces the class's present one."""
+        return self._call("SetClass", "EFFECT_IDEMPOTENT", m.SetClassRequest, m.ClassReport, definition=definition)
+
+    def remove_class(self, *, name: str | None = None) -> m.ClassReport:
+        """Ends the definition of a storage class. Its objects keep its name, and are stored as STANDARD."""
+        return self._call("RemoveClass", "EFFECT_IDEMPOTENT", m.RemoveClassRequest, m.ClassReport, name=name)
 
     def set_replicas(
             self, *, key: bytes | str | None = None, prefix: bool | None = None,
@@ -190,6 +206,14 @@ class AdminMethods(AdminCalls):
         """Returns drained or removed disks to service. NOT_FOUND changes none. `servers`: at least one."""
         return self._call("UndrainServers", "EFFECT_IDEMPOTENT", m.UndrainServersRequest, m.ChangedServers,
                           servers=servers)
+
+    def label_servers(
+            self, *, servers: Sequence[bytes | str] | None = None, label: str | None = None) -> m.ChangedServers:
+        """Sets the label by which storage classes select disks. FAILED_PRECONDITION: a class would lack disks.
+        `servers`: at least one. `label`: up to 32 lower-case letters, digits and ._-; empty: as the kernel reports the
+        disk."""
+        return self._call("LabelServers", "EFFECT_IDEMPOTENT", m.LabelServersRequest, m.ChangedServers, servers=servers,
+                          label=label)
 
     def remove_servers(
             self, *, servers: Sequence[bytes | str] | None = None,
@@ -861,6 +885,15 @@ class AdminMethods(AdminCalls):
         the call fails with FAILED_PRECONDITION."""
         return self._call("SetBucketCompression", "EFFECT_IDEMPOTENT", m.SetBucketCompressionRequest, m.Bucket,
                           bucket=bucket, compression=compression, edited=edited)
+
+    def set_bucket_class(
+            self, *, bucket: str | None = None, storage_class: str | None = None,
+            edited: m.Bucket | dict[str, Any] | None = None) -> m.Bucket:
+        """Sets the storage class of a bucket's new objects that name none. NOT_FOUND. `storage_class`: such as
+        "STANDARD_IA". `edited`: As it was read. If its class has changed since, the call fails with
+        FAILED_PRECONDITION."""
+        return self._call("SetBucketClass", "EFFECT_IDEMPOTENT", m.SetBucketClassRequest, m.Bucket, bucket=bucket,
+                          storage_class=storage_class, edited=edited)
 
     def set_undo_window(
             self, *, bucket: str | None = None, window_ms: int | None = None, window: str | None = None,

@@ -103,6 +103,13 @@ class ChunkExplanation(_Message):
     fragments: Sequence[ChunkExplanation]
     def __init__(self, *, handle: int | None = ..., length_bytes: int | None = ..., wanted_replicas: int | None = ..., heat: float | None = ..., replicas: Sequence[ChunkExplanation.Replica | dict[str, Any]] | None = ..., need: str | None = ..., history: Sequence[str] | None = ..., standing: str | None = ..., data_fragments: int | None = ..., parity_fragments: int | None = ..., fragments: Sequence[ChunkExplanation | dict[str, Any]] | None = ...) -> None: ...
 
+class ClassRule(_Message):
+    name: str
+    label: str
+    protection: Protection
+    expendable: bool
+    def __init__(self, *, name: str | None = ..., label: str | None = ..., protection: Protection | dict[str, Any] | None = ..., expendable: bool | None = ...) -> None: ...
+
 class Compression(_Enum):
     COMPRESSION_UNSPECIFIED: int
     COMPRESSION_OFF: int
@@ -250,6 +257,9 @@ class Finding(_Message):
         CODE_DIRECTORY_UNAVAILABLE: int
         CODE_SEALING_KEY_UNWRAPPED: int
         CODE_EXPIRY_DELAYED: int
+        CODE_CLASS_LACKS_DISKS: int
+        CODE_CLASS_FILLING: int
+        CODE_CLASS_MISPLACED: int
         CODE_MASTER_KEY_ON_DISKS: int
         CODE_MASTER_KEY_MISSING: int
     class Severity(_Enum):
@@ -341,6 +351,9 @@ class Finding(_Message):
     CODE_DIRECTORY_UNAVAILABLE: int
     CODE_SEALING_KEY_UNWRAPPED: int
     CODE_EXPIRY_DELAYED: int
+    CODE_CLASS_LACKS_DISKS: int
+    CODE_CLASS_FILLING: int
+    CODE_CLASS_MISPLACED: int
     CODE_MASTER_KEY_ON_DISKS: int
     CODE_MASTER_KEY_MISSING: int
     SEVERITY_UNSPECIFIED: int
@@ -647,6 +660,14 @@ class ProtectionState(_Message):
         data_fragments: int
         parity_fragments: int
         def __init__(self, *, bucket: str | None = ..., data_fragments: int | None = ..., parity_fragments: int | None = ...) -> None: ...
+    class Class(_Message):
+        name: str
+        data_fragments: int
+        parity_fragments: int
+        stored_bytes: int
+        misplaced_bytes: int
+        lost_objects: int
+        def __init__(self, *, name: str | None = ..., data_fragments: int | None = ..., parity_fragments: int | None = ..., stored_bytes: int | None = ..., misplaced_bytes: int | None = ..., lost_objects: int | None = ...) -> None: ...
     profiles: Sequence[ProtectionState.Profile]
     layouts: Sequence[LayoutUsage]
     converting: bool
@@ -658,7 +679,8 @@ class ProtectionState(_Message):
     waiting_for: str
     registry_version: int
     bundles: bool
-    def __init__(self, *, profiles: Sequence[ProtectionState.Profile | dict[str, Any]] | None = ..., layouts: Sequence[LayoutUsage | dict[str, Any]] | None = ..., converting: bool | None = ..., shards_left: int | None = ..., shards_total: int | None = ..., chunks_converted: int | None = ..., bytes_converted: int | None = ..., conversions_failed: int | None = ..., waiting_for: str | None = ..., registry_version: int | None = ..., bundles: bool | None = ...) -> None: ...
+    classes: Sequence[ProtectionState.Class]
+    def __init__(self, *, profiles: Sequence[ProtectionState.Profile | dict[str, Any]] | None = ..., layouts: Sequence[LayoutUsage | dict[str, Any]] | None = ..., converting: bool | None = ..., shards_left: int | None = ..., shards_total: int | None = ..., chunks_converted: int | None = ..., bytes_converted: int | None = ..., conversions_failed: int | None = ..., waiting_for: str | None = ..., registry_version: int | None = ..., bundles: bool | None = ..., classes: Sequence[ProtectionState.Class | dict[str, Any]] | None = ...) -> None: ...
 
 class Reason(_Enum):
     REASON_UNSPECIFIED: int
@@ -784,7 +806,9 @@ class RegisteredServer(_Message):
     boot_epoch: int
     name: str
     no_placement: bool
-    def __init__(self, *, server_id: str | None = ..., server_index: int | None = ..., address: str | None = ..., zone: str | None = ..., state: int | str | None = ..., boot_epoch: int | None = ..., name: str | None = ..., no_placement: bool | None = ...) -> None: ...
+    label: str
+    media: str
+    def __init__(self, *, server_id: str | None = ..., server_index: int | None = ..., address: str | None = ..., zone: str | None = ..., state: int | str | None = ..., boot_epoch: int | None = ..., name: str | None = ..., no_placement: bool | None = ..., label: str | None = ..., media: str | None = ...) -> None: ...
 
 class RepairState(_Message):
     chunks_lost: int
@@ -901,7 +925,8 @@ class Settings(_Message):
     protections: Sequence[Protection]
     master_groups: int
     compression: int
-    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., protections: Sequence[Protection | dict[str, Any]] | None = ..., master_groups: int | None = ..., compression: int | str | None = ...) -> None: ...
+    classes: Sequence[ClassRule]
+    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., protections: Sequence[Protection | dict[str, Any]] | None = ..., master_groups: int | None = ..., compression: int | str | None = ..., classes: Sequence[ClassRule | dict[str, Any]] | None = ...) -> None: ...
 
 class ShardExplanation(_Message):
     shard: int
@@ -941,7 +966,9 @@ class UpdateSettingsRequest(_Message):
     remove_protection: str
     master_groups: int
     compression: int
-    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., set_protection: Protection | dict[str, Any] | None = ..., remove_protection: str | None = ..., master_groups: int | None = ..., compression: int | str | None = ...) -> None: ...
+    set_class: ClassRule
+    remove_class: str
+    def __init__(self, *, default_replicas: int | None = ..., min_replicas: int | None = ..., inline_bytes: int | None = ..., heartbeat_interval_ms: int | None = ..., draft_expiry_ms: int | None = ..., grace_ms: int | None = ..., session_idle_ms: int | None = ..., repair_server_mbps: int | None = ..., repair_total_mbps: int | None = ..., rebalance_server_mbps: int | None = ..., rebalance_total_mbps: int | None = ..., rebalance_auto: int | None = ..., scrub_days: int | None = ..., set_protection: Protection | dict[str, Any] | None = ..., remove_protection: str | None = ..., master_groups: int | None = ..., compression: int | str | None = ..., set_class: ClassRule | dict[str, Any] | None = ..., remove_class: str | None = ...) -> None: ...
 
 class UserMetadata(_Message):
     name: str
@@ -1103,7 +1130,8 @@ class Bucket(_Message):
     compression: str
     fork: Fork
     forks: Sequence[str]
-    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ..., undo: UndoState | dict[str, Any] | None = ..., limits: RateLimits | dict[str, Any] | None = ..., compression: str | None = ..., fork: Fork | dict[str, Any] | None = ..., forks: Sequence[str] | None = ...) -> None: ...
+    storage_class: str
+    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ..., undo: UndoState | dict[str, Any] | None = ..., limits: RateLimits | dict[str, Any] | None = ..., compression: str | None = ..., fork: Fork | dict[str, Any] | None = ..., forks: Sequence[str] | None = ..., storage_class: str | None = ...) -> None: ...
 
 class BucketRights(_Message):
     bucket: str
@@ -1182,6 +1210,33 @@ class ChangedServers(_Message):
 
 class CheckBalanceRequest(_Message):
     def __init__(self) -> None: ...
+
+class ClassDefinition(_Message):
+    name: str
+    label: str
+    survive: int
+    erasure: str
+    expendable: bool
+    def __init__(self, *, name: str | None = ..., label: str | None = ..., survive: int | None = ..., erasure: str | None = ..., expendable: bool | None = ...) -> None: ...
+
+class ClassReport(_Message):
+    class Class(_Message):
+        definition: ClassDefinition
+        survive: int
+        layout: str
+        stored_bytes: int
+        misplaced_bytes: int
+        lost_objects: int
+        capacity: Capacity
+        def __init__(self, *, definition: ClassDefinition | dict[str, Any] | None = ..., survive: int | None = ..., layout: str | None = ..., stored_bytes: int | None = ..., misplaced_bytes: int | None = ..., lost_objects: int | None = ..., capacity: Capacity | dict[str, Any] | None = ...) -> None: ...
+    class Label(_Message):
+        label: str
+        disks: int
+        def __init__(self, *, label: str | None = ..., disks: int | None = ...) -> None: ...
+    classes: Sequence[ClassReport.Class]
+    labels: Sequence[ClassReport.Label]
+    warnings: Sequence[str]
+    def __init__(self, *, classes: Sequence[ClassReport.Class | dict[str, Any]] | None = ..., labels: Sequence[ClassReport.Label | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class ClockState(_Message):
     unix_ms: int
@@ -1841,6 +1896,11 @@ class KeyRotation(_Message):
     removed_key_holders: Sequence[str]
     def __init__(self, *, phase: int | str | None = ..., progress: str | None = ..., waiting: Sequence[KeyRotation.Waiting | dict[str, Any]] | None = ..., sealing_key_id: str | None = ..., previous_sealing_key_id: str | None = ..., finished_unix_ms: int | None = ..., warnings: Sequence[str] | None = ..., removed_key_holders: Sequence[str] | None = ...) -> None: ...
 
+class LabelServersRequest(_Message):
+    servers: Sequence[builtins.bytes]
+    label: str
+    def __init__(self, *, servers: Sequence[builtins.bytes] | None = ..., label: str | None = ...) -> None: ...
+
 class LdapMapping(_Message):
     dn: str
     group: bool
@@ -1854,6 +1914,9 @@ class ListBucketsRequest(_Message):
 class ListBucketsResponse(_Message):
     buckets: Sequence[Bucket]
     def __init__(self, *, buckets: Sequence[Bucket | dict[str, Any]] | None = ...) -> None: ...
+
+class ListClassesRequest(_Message):
+    def __init__(self) -> None: ...
 
 class ListCopiesRequest(_Message):
     ended: int
@@ -2365,6 +2428,10 @@ class RemoveBucketResponse(_Message):
     bucket: str
     def __init__(self, *, bucket: str | None = ...) -> None: ...
 
+class RemoveClassRequest(_Message):
+    name: str
+    def __init__(self, *, name: str | None = ...) -> None: ...
+
 class RemoveDestinationRequest(_Message):
     name: str
     def __init__(self, *, name: str | None = ...) -> None: ...
@@ -2718,6 +2785,12 @@ class Server(_Message):
     status: ServerStatus
     def __init__(self, *, registered: RegisteredServer | dict[str, Any] | None = ..., status: ServerStatus | dict[str, Any] | None = ...) -> None: ...
 
+class SetBucketClassRequest(_Message):
+    bucket: str
+    storage_class: str
+    edited: Bucket
+    def __init__(self, *, bucket: str | None = ..., storage_class: str | None = ..., edited: Bucket | dict[str, Any] | None = ...) -> None: ...
+
 class SetBucketCompressionRequest(_Message):
     bucket: str
     compression: str
@@ -2736,6 +2809,10 @@ class SetBucketSettingRequest(_Message):
     document: str
     remove: bool
     def __init__(self, *, bucket: str | None = ..., setting: str | None = ..., document: str | None = ..., remove: bool | None = ...) -> None: ...
+
+class SetClassRequest(_Message):
+    definition: ClassDefinition
+    def __init__(self, *, definition: ClassDefinition | dict[str, Any] | None = ...) -> None: ...
 
 class SetDestinationRequest(_Message):
     name: str
