@@ -105,9 +105,13 @@ std::string SummarizeRule(pugi::xml_node rule) {
   for (const pugi::xml_node move : rule) {
     const std::string to = absl::StrCat(" to ", move.child_value("StorageClass"));
     if (!absl::EndsWith(move.name(), "Transition")) continue;
-    AddPhrase(moves, move, "Days", "objects" + to + " after ", "d");
-    AddPhrase(moves, move, "Date", "objects" + to + " from ");
-    AddPhrase(moves, move, "NoncurrentDays", "old versions" + to + " after ", "d");
+    Phrases when;
+    AddPhrase(when, move, "Date", " from ");
+    AddPhrase(when, move, "Days", " after ", "d");
+    AddPhrase(when, move, "NoncurrentDays", " after ", "d");
+    const bool of_objects = absl::string_view(move.name()) == "Transition";
+    moves.push_back(absl::StrCat(of_objects ? "objects" : "old versions", to,
+                                 when.empty() ? " at once" : when.front()));
   }
   Phrases verbs;
   if (!moves.empty()) verbs.push_back("moves " + JoinOrNone(moves));

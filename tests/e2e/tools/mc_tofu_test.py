@@ -112,6 +112,13 @@ class McTest(ToolCase):
         self.mc("anonymous", "set", "none", "b/files/public")
         self.assertEqual(http_status(self.url, "/files/public/note"), 403)
 
+    def test_transitions(self):
+        self.mc("ilm", "rule", "add", "b/files", "--transition-days", "0", "--transition-tier", "GLACIER",
+                "--noncurrent-transition-days", "7", "--noncurrent-transition-tier", "GLACIER_IR")
+        self.assertIn("GLACIER_IR", self.mc("ilm", "rule", "ls", "b/files"))
+        self.assertIn("moves objects to GLACIER at once, old versions to GLACIER_IR after 7d",
+                      self.ballast("bucket", "show", "files"))
+
     def test_purge(self):
         self.mc("version", "enable", "b/files")
         for key in ("dir/a", "dir/a", "other"):
