@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/health/classes.h"
+#include "absl/synchronization/mutex.h"
+#include "admin/methods/edited.h"
 
 #include <algorithm>
 #include <map>
@@ -28,23 +30,42 @@ namespace {
 
 using ClassGroups = std::vector<client::MaintenanceClient::OfGroup>;
 
+// The controllers have no conditional update, so this process checks and makes one change at a time.
+constinit absl::Mutex class_changes_mu(absl::kConstInit);
+
+uint32_t FailuresOfClass(const v1::Settings& settings, const v1::ClassRule& rule) {
+  return rule.has_protection() ? rule.protection().failures() : settings.default_replicas() - 1;
+}
+
+v1::ClassRule RuleOfClass(const v1::Settings& settings, const std::string& name) {
+  const auto found = std::ranges::find(settings.classes(), name, &v1::ClassRule::name);
+  v1::ClassRule rule = found == settings.classes().end() ? v1::ClassRule() : *found;
+  rule.set_name(name);
+  return rule;
+}
+
+api::ClassDefinition DefinitionOfClass(const v1::Settings& settings, const v1::ClassRule& rule) {
+  api::ClassDefinition definition;
+  definition.set_name(rule.name());
+  definition.set_label(rule.label());
+  definition.set_expendable(rule.expendable());
+  if (FindStorageClass(rule.name()) == StorageClass::kStandard ||
+      (rule.has_protection() && !rule.expendable())) {
+    definition.set_survive(FailuresOfClass(settings, rule));
+    const bool of_store = !rule.has_protection() && !settings.protections().empty();
+    definition.set_erasure(ErasureSetting(of_store ? settings.protections(0) : rule.protection()));
+  }
+  return definition;
+}
+
 api::ClassReport::Class ClassMessage(const client::ClusterStatus& status, const ClassGroups& groups,
                                      const v1::ClassRule& rule) {
   const v1::Settings& settings = status.registry.settings();
   const StorageClass of = StorageClassNamed(rule.name());
   const v1::ProtectionState::Class state = client::StateOfClass(groups, of);
   api::ClassReport::Class message;
-  message.set_survive(rule.has_protection() ? rule.protection().failures()
-                                            : settings.default_replicas() - 1);
-  api::ClassDefinition& definition = *message.mutable_definition();
-  definition.set_name(rule.name());
-  definition.set_label(rule.label());
-  definition.set_expendable(rule.expendable());
-  if (of == StorageClass::kStandard || (rule.has_protection() && !rule.expendable())) {
-    definition.set_survive(message.survive());
-    const bool of_store = !rule.has_protection() && !settings.protections().empty();
-    definition.set_erasure(ErasureSetting(of_store ? settings.protections(0) : rule.protection()));
-  }
+  message.set_survive(FailuresOfClass(settings, rule));
+  *message.mutable_definition() = DefinitionOfClass(settings, rule);
   const ErasureProfile profile = ErasureProfile::Of(state);
   if (profile.coded()) message.set_survive(std::min(message.survive(), profile.parity));
   message.set_layout(LayoutName(profile));
@@ -85,11 +106,17 @@ absl::StatusOr<api::ClassReport> ListClasses(Call& call, const api::ListClassesR
 }
 
 absl::StatusOr<api::ClassReport> SetClass(Call& call, const api::SetClassRequest& request) {
+  absl::ReleasableMutexLock lock(&class_changes_mu);
   ASSIGN_OR_RETURN(auto known, call.AskController<v1::WatchResponse>(v1::WatchRequest()));
+  const v1::Settings& settings = known.registry().settings();
+  RETURN_IF_ERROR(CheckEdited(
+      request, DefinitionOfClass(settings, RuleOfClass(settings, request.definition().name())),
+      {"label", "survive", "erasure", "expendable"}, "the class"));
   RETURN_IF_ERROR(client::CheckRecordLevel(call.client, kClassesLevel, &call.cancel));
   ASSIGN_OR_RETURN(const v1::UpdateSettingsRequest update,
                    client::PlanClass(*known.mutable_registry(), request.definition()));
   RETURN_IF_ERROR(call.client.controller().UpdateSettings(update).status());
+  lock.Release();
   return ListClasses(call, {});
 }
 
@@ -105,11 +132,14 @@ absl::StatusOr<api::ChangedServers> LabelServers(Call& call,
                                                  const api::LabelServersRequest& request) {
   if (request.servers().empty()) return InvalidArgument("'servers' is empty");
   RETURN_IF_ERROR(ValidateDiskLabel(request.label()));
+  const absl::MutexLock lock(&class_changes_mu);
   ASSIGN_OR_RETURN(const auto known, call.AskController<v1::WatchResponse>(v1::WatchRequest()));
   v1::Registry after = known.registry();
   api::ChangedServers changed;
   for (const std::string& name : request.servers()) {
     ASSIGN_OR_RETURN(const v1::RegisteredServer named, LookUpServer(call, known.registry(), name));
+    RETURN_IF_ERROR(s3::RefuseStaleEdit(!request.has_edited() || request.edited() == named.label(),
+                                        "the label"));
     for (v1::RegisteredServer& server : *after.mutable_servers()) {
       if (server.server_id() != named.server_id()) continue;
       server.set_label(request.label());

@@ -2505,6 +2505,8 @@ export interface LabelServersRequest {
   servers?: string[];
   /** up to 32 lower-case letters, digits and ._-; empty: as the kernel reports the disk */
   label?: string;
+  /** The operator's label as it was read. If it has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: string;
 }
 
 /** The chunks of at least 1 MiB, and those in bundles, that are stored in one way. 1+0 stands for replicas. */
@@ -4278,6 +4280,8 @@ export interface SetBucketSettingRequest {
 export interface SetClassRequest {
   /** replaces the class's present one */
   definition?: ClassDefinitionInput;
+  /** As it was read; empty for a new class. If it has changed since, the call fails with FAILED_PRECONDITION. */
+  edited?: ClassDefinitionInput;
 }
 
 export interface SetDestinationRequest {

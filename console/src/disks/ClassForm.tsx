@@ -5,7 +5,7 @@ import { modals } from "@mantine/modals";
 import { useState } from "react";
 import { DialogButtons } from "../access/forms/DialogButtons";
 import { Form } from "../access/forms/Form";
-import { callAdmin } from "../api";
+import { saveAdmin } from "../api";
 import type { ClassDefinition, ClassReport } from "../api/admin_types";
 import { useClusterChange } from "../cluster/queries";
 import { STORAGE_CLASSES } from "../s3/lifecycle";
@@ -24,7 +24,7 @@ export function ClassForm({ report, original }: { report: ClassReport; original?
   const isOwn = /^\d/.test(protection);
   const save = useClusterChange(async () => {
     const own = isOwn ? { survive: Number(protection), erasure } : { expendable: protection === "expendable" };
-    await callAdmin("SetClass", { definition: { name, label, ...own } }, labels);
+    await saveAdmin("SetClass", original ?? {}, { definition: { name, label, ...own } }, labels);
     modals.closeAll();
   });
   const counts = [0, 1, 2, 3, 4].map((n) => ({ value: `${n}`, label: `Survive ${formatCount(n, "lost disk")}` }));

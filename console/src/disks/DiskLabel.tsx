@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Button, Group, TextInput } from "@mantine/core";
-import { useState } from "react";
 import { Form } from "../access/forms/Form";
-import { callAdmin } from "../api";
+import { saveAdmin } from "../api";
 import type { Disk } from "../cluster/disks";
 import { useClusterChange } from "../cluster/queries";
-import { ErrorAlert } from "../ui";
+import { ErrorAlert, useEdit } from "../ui";
 
 export function DiskLabel({ disk }: { disk: Disk }) {
-  const [label, setLabel] = useState(disk.server.label);
-  const save = useClusterChange(() => callAdmin("LabelServers", { servers: [disk.id], label: label.trim() }));
+  const { base, draft, setDraft, discard } = useEdit<string, string>(disk.server.label);
+  const label = draft ?? base;
+  const save = useClusterChange(() => saveAdmin("LabelServers", base, { servers: [disk.id], label: label.trim() }));
   return (
-    <Form onSubmit={() => save.mutate()}>
+    <Form onSubmit={() => save.mutate(undefined, { onSuccess: discard })}>
       <Group gap="xs" align="end" wrap="nowrap">
         <TextInput
           label="Label"
@@ -21,9 +21,9 @@ export function DiskLabel({ disk }: { disk: Disk }) {
           autoCapitalize="none"
           flex={1}
           value={label}
-          onChange={({ target }) => setLabel(target.value)}
+          onChange={({ target }) => setDraft(target.value)}
         />
-        <Button type="submit" variant="default" disabled={label === disk.server.label} loading={save.isPending}>
+        <Button type="submit" variant="default" disabled={label === base} loading={save.isPending}>
           Save label
         </Button>
       </Group>

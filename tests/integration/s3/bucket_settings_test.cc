@@ -63,6 +63,7 @@ Bucket Sample(const std::string& name) {
   bucket.requests_per_second = 5000;
   bucket.bytes_per_second = MiB(50);
   bucket.compression = "off";
+  bucket.storage_class = "STANDARD_IA";
   bucket.undo = R"({"window_ms":3600000})";
   bucket.tagging = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>";
   bucket.cors =
@@ -501,6 +502,7 @@ buckets:
     limits: {requests: 5000, bandwidth: 50MiB/s}
     undo: 1h
     compression: off
+    storage_class: STANDARD_IA
     tags: {a: b}
     cors: [{origins: ["*"], methods: [GET]}]
     website: {index: i.html, redirects: [{prefix: a/, new_key: b}]}

@@ -89,10 +89,14 @@ class AdminMethods(AdminCalls):
         """The storage classes with their space, and the labels of the disks."""
         return self._call("ListClasses", "EFFECT_READ", m.ListClassesRequest, m.ClassReport)
 
-    def set_class(self, *, definition: m.ClassDefinition | dict[str, Any] | None = None) -> m.ClassReport:
+    def set_class(
+            self, *, definition: m.ClassDefinition | dict[str, Any] | None = None,
+            edited: m.ClassDefinition | dict[str, Any] | None = None) -> m.ClassReport:
         """Defines a storage class. Its objects move in the background. FAILED_PRECONDITION: its disks cannot protect
-        it. `definition`: replaces the class's present one."""
-        return self._call("SetClass", "EFFECT_IDEMPOTENT", m.SetClassRequest, m.ClassReport, definition=definition)
+        it. `definition`: replaces the class's present one. `edited`: As it was read; empty for a new class. If it has
+        changed since, the call fails with FAILED_PRECONDITION."""
+        return self._call("SetClass", "EFFECT_IDEMPOTENT", m.SetClassRequest, m.ClassReport, definition=definition,
+                          edited=edited)
 
     def remove_class(self, *, name: str | None = None) -> m.ClassReport:
         """Ends the definition of a storage class. Its objects keep its name, and are stored as STANDARD."""
@@ -208,12 +212,14 @@ class AdminMethods(AdminCalls):
                           servers=servers)
 
     def label_servers(
-            self, *, servers: Sequence[bytes | str] | None = None, label: str | None = None) -> m.ChangedServers:
+            self, *, servers: Sequence[bytes | str] | None = None, label: str | None = None,
+            edited: str | None = None) -> m.ChangedServers:
         """Sets the label by which storage classes select disks. FAILED_PRECONDITION: a class would lack disks.
         `servers`: at least one. `label`: up to 32 lower-case letters, digits and ._-; empty: as the kernel reports the
-        disk."""
+        disk. `edited`: The operator's label as it was read. If it has changed since, the call fails with
+        FAILED_PRECONDITION."""
         return self._call("LabelServers", "EFFECT_IDEMPOTENT", m.LabelServersRequest, m.ChangedServers, servers=servers,
-                          label=label)
+                          label=label, edited=edited)
 
     def remove_servers(
             self, *, servers: Sequence[bytes | str] | None = None,

@@ -1899,7 +1899,8 @@ class KeyRotation(_Message):
 class LabelServersRequest(_Message):
     servers: Sequence[builtins.bytes]
     label: str
-    def __init__(self, *, servers: Sequence[builtins.bytes] | None = ..., label: str | None = ...) -> None: ...
+    edited: str
+    def __init__(self, *, servers: Sequence[builtins.bytes] | None = ..., label: str | None = ..., edited: str | None = ...) -> None: ...
 
 class LdapMapping(_Message):
     dn: str
@@ -2812,7 +2813,8 @@ class SetBucketSettingRequest(_Message):
 
 class SetClassRequest(_Message):
     definition: ClassDefinition
-    def __init__(self, *, definition: ClassDefinition | dict[str, Any] | None = ...) -> None: ...
+    edited: ClassDefinition
+    def __init__(self, *, definition: ClassDefinition | dict[str, Any] | None = ..., edited: ClassDefinition | dict[str, Any] | None = ...) -> None: ...
 
 class SetDestinationRequest(_Message):
     name: str

@@ -222,7 +222,15 @@ std::vector<Save> AdminSaves(TestStore& store, const std::string& bucket) {
     return reader("GetPolicy", holder, "/policy", "");
   };
   const Json none = Json::object();
+  const auto standard = [&](const char* erasure) {
+    return one("definition", Json{{"name", "STANDARD"}, {"erasure", erasure}});
+  };
+  const Json disk = store.Admin("ListServers", none).at("servers").at(0).at("registered");
   return {
+      {"SetClass", reader("ListClasses", none, "/classes/0/definition"), none, standard("compact"),
+       standard("auto")},
+      {"LabelServers", reader("ListServers", none, "/servers/0/registered/label", ""),
+       one("servers", Json::array({disk.at("server_id")})), one("label", "a"), one("label", "b")},
       {"SetQuota", read_bucket, of_bucket, one("quota", "1GiB"), one("quota", "2GiB")},
       {"SetBucketLimits", read_bucket, of_bucket, limit(5000), limit(6000)},
       {"SetBucketCompression", read_bucket, of_bucket, one("compression", "on"),
