@@ -227,7 +227,7 @@ std::vector<Save> AdminSaves(TestStore& store, const std::string& bucket) {
   };
   const Json disk = store.Admin("ListServers", none).at("servers").at(0).at("registered");
   return {
-      {"SetClass", reader("ListClasses", none, "/classes/0/definition"), none, standard("compact"),
+      {"SetClass", reader("ListClasses", none, "/classes/0/definition"), none, standard("off"),
        standard("auto")},
       {"LabelServers", reader("ListServers", none, "/servers/0/registered/label", ""),
        one("servers", Json::array({disk.at("server_id")})), one("label", "a"), one("label", "b")},
