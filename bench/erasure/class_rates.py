@@ -7,7 +7,6 @@ with these disks, so that both cases share the processors alike. Needs root, FUS
 
 import argparse
 import contextlib
-import functools
 import os
 import random
 import shlex
@@ -52,11 +51,11 @@ def store_on(machine: Machine, arguments: argparse.Namespace, ssds: int, hard_di
         for bucket in (ARCHIVE, *AGING):
             store.request("PUT", f"/{bucket}")
         if fast and slow:
-            for words in (("disk", "label", "ssd", *fast), ("disk", "label", "hdd", *slow),
-                          ("class", "set", "STANDARD_IA", "--label", "hdd", "--erasure", "4+2"),
-                          ("class", "set", "STANDARD", "--label", "ssd", "--survive", "1"),
-                          ("bucket", "class", ARCHIVE, "STANDARD_IA")):
-                machine.output("ballast", *words)
+            machine.output("ballast", "disk", "label", "ssd", *fast)
+            machine.output("ballast", "disk", "label", "hdd", *slow)
+            machine.output("ballast", "class", "set", "STANDARD_IA", "--label", "hdd", "--erasure", "4+2")
+            machine.output("ballast", "class", "set", "STANDARD", "--label", "ssd", "--survive", "1")
+            machine.output("ballast", "bucket", "class", ARCHIVE, "STANDARD_IA")
         yield store
 
 
@@ -130,7 +129,9 @@ def transitions(store: Store, hot: LargeObjects, report: Report) -> None:
         LargeObjects(store, LARGE_BYTES, 4, bucket=bucket).put_rate(count)
     os.sync()
     before = archived_bytes()
-    beside = functools.partial(transition, "beside requests", AGING[0], before + count * LARGE_BYTES)
+
+    def beside() -> None:
+        transition("beside requests", AGING[0], before + count * LARGE_BYTES)
     for case, run in (("at rest", idle), ("during transitions", beside)):
         for method, value in p99_ms(hot, run).items():
             report.add("ballast", f"hot bucket {case}, p99 of {method}, ms", value)

@@ -130,7 +130,7 @@ absl::Status CheckClassesKeepDisks(const v1::Registry& before, const v1::Registr
 }
 
 absl::StatusOr<v1::UpdateSettingsRequest> PlanClass(v1::Registry& registry, v1::ClassRule rule,
-                                                    std::optional<std::string> erasure,
+                                                    const std::optional<std::string>& erasure,
                                                     std::optional<uint32_t> failures) {
   RETURN_IF_ERROR(ValidateClassName(rule.name()));
   RETURN_IF_ERROR(ValidateDiskLabel(rule.label()));

@@ -36,7 +36,7 @@ absl::Status CheckClassesKeepDisks(const v1::Registry& before, const v1::Registr
 // The update that defines a class, which it also applies to `registry`. Without `erasure` and `failures`, the class
 // follows the store. FAILED_PRECONDITION if the disks cannot protect it, or then another class.
 absl::StatusOr<v1::UpdateSettingsRequest> PlanClass(v1::Registry& registry, v1::ClassRule rule,
-                                                    std::optional<std::string> erasure,
+                                                    const std::optional<std::string>& erasure,
                                                     std::optional<uint32_t> failures);
 
 // The same for an admin.ClassDefinition.

@@ -52,7 +52,8 @@ class UsageTest(AdminCase):
         poll_until(lambda: self.rows()["photos"]["traffic"]["requests"] == 1, 60 + CALL_SECONDS, "the job has run")
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
                 f"{self.url}/minio/v2/metrics/bucket", timeout=CALL_SECONDS) as page:
-            self.assertRegex(page.read().decode(), r'minio_bucket_requests_total\{bucket="photos",api="putobject".*\} 1')
+            self.assertRegex(page.read().decode(),
+                             r'minio_bucket_requests_total\{bucket="photos",api="putobject".*\} 1')
         self.process.kill()
         self.process.wait()
         self.serve("--no-usage")

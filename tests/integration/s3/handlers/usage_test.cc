@@ -21,7 +21,6 @@ namespace ballast::harness {
 namespace {
 
 using usage::kDaily;
-using usage::kHourly;
 using usage::Record;
 using v1::admin::ReportUsageRequest;
 using Counts = std::map<std::string, int64_t>;
