@@ -7,7 +7,6 @@ from pathlib import Path
 
 from botocore.exceptions import ClientError
 
-from cluster_case import full_only
 from disk_case import KEY, SECRET
 from erasure_case import BUCKET, MIB, REPLICAS, ErasureCase, holders
 
@@ -217,7 +216,6 @@ class ClassesTest(ErasureCase):
         self.wait_until(lambda: "class STANDARD" not in self.ask("status", "-v"), "the warnings end")
         self.assert_objects()
 
-    @full_only
     def test_a_replaced_disk_keeps_the_label(self):
         self.create_tiers()
         self.write_each_kind()
