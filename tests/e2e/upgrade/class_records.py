@@ -33,6 +33,7 @@ def write(store, name):
          "Transitions": [{"Days": 0, "StorageClass": "STANDARD_IA"}]}]})
     expected = 2 * SIZES["small"] * (NAMES.index(name) + 1)
     poll_until(lambda: classes(store)["STANDARD_IA"]["stored_bytes"] == expected, 30, "the transition")
+    poll_until(lambda: store.ballast("fsck", check=False).returncode == 0, 30, "the surplus copies are gone")
 
 
 def check(case, store):
