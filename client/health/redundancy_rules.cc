@@ -408,8 +408,16 @@ class Assessment {
       }
     }
     if (member.role != MemberRole::kVoter) return;
-    const uint32_t wanted = master.node_storage().metadata_copies_wanted();
-    if (const size_t count = copies.size() + members - 1; count < wanted) {
+    uint32_t wanted = master.node_storage().metadata_copies_wanted();
+    size_t kept = copies.size();
+    const bool has_only_data_disks = absl::c_none_of(
+        master.node_storage().disks(), [](const auto& disk) { return disk.server_id().empty(); });
+    // A node that has not learned of a higher setting yet may be about to drop its further copies.
+    if (const uint32_t set = status_.registry.settings().default_replicas();
+        has_only_data_disks && wanted < set) {
+      kept = std::min<size_t>(kept, std::exchange(wanted, set));
+    }
+    if (const size_t count = kept + members - 1; count < wanted) {
       Degraded(Finding::CODE_METADATA_LACKS_COPIES,
                absl::StrCat("the metadata has ", count, " of ", wanted, " copies"));
       mirror_short_ = true;

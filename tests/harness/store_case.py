@@ -81,7 +81,7 @@ class StoreCase(unittest.TestCase):
                                             text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log,
                                             process_group=0, umask=0)
         self.addCleanup(self.process.communicate)
-        self.addCleanup(self.process.kill)
+        self.addCleanup(self.kill_and_explain, self.process)
         greeting = ""
         while "ballast status" not in greeting:
             line = self.process.stdout.readline()
@@ -91,6 +91,12 @@ class StoreCase(unittest.TestCase):
         self.exported = dict(re.findall(r"^AWS_(\w+)=(.*)", pasted, re.M))
         self.url = self.exported["ENDPOINT_URL"]
         return greeting
+
+    def kill_and_explain(self, process):
+        """A client sees only a refused connection if the server has ended by itself, so this prints the reason."""
+        if process.poll() not in (None, 0, -signal.SIGKILL, -signal.SIGTERM):
+            print(f"the server had ended with {process.returncode}:", self.log.read_text(errors="replace")[-4000:])
+        process.kill()
 
     def stop(self):
         os.killpg(self.process.pid, signal.SIGTERM)

@@ -165,6 +165,13 @@ TEST_F(RedundancyRulesTest, ThreeCopiesOfEverythingSurviveTwoLosses) {
             "DEGRADED: survives the loss of any 1 disk; the metadata has 2 of 3 copies");
 }
 
+TEST_F(RedundancyRulesTest, ANodeThatFollowsAnOlderSettingIsNotHealthyYet) {
+  Standalone({1, 2, 3, 4}, 3);
+  node().set_metadata_copies_wanted(2);
+  EXPECT_TRUE(Assess().degraded);
+  EXPECT_THAT(Assess().text, HasSubstr("the metadata has 2 of 3 copies"));
+}
+
 TEST_F(RedundancyRulesTest, ADiskThatLacksAKeyDoesNotCount) {
   Standalone({1, 2, 3}, 2);
   node().mutable_disks(2)->add_lacks("the sealing keys");
