@@ -371,8 +371,11 @@ RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) 
   const absl::StatusOr<PlannedCopy> planned =
       PlanCopy(leader_.fleet.Servers(), copies.loads(BudgetOf(purpose)), copies.limits().slots,
                chunk, leader_.rng());
-  absl::Status offered = planned.status();
-  if (planned.ok()) {
+  // The scheduler would refuse a full chunk only later, and its damaged replicas would then stay.
+  absl::Status offered =
+      chunk.full ? absl::FailedPreconditionError("the chunk has the maximum number of replicas")
+                 : planned.status();
+  if (offered.ok()) {
     offered = leader_.copies.OfferNow(
         {handle, planned->target, planned->trim_from, purpose},
         life_.Guard([this, handle, gathers](const absl::StatusOr<CopyOutcome>& outcome) {

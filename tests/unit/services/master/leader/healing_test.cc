@@ -397,6 +397,16 @@ TEST_F(HealingTest, ADamagedReplicaMakesRoomForAGoodOneWhereNoOtherServerIsLeft)
   EXPECT_EQ(Replicates(), 1u);
 }
 
+TEST_F(HealingTest, ADamagedReplicaMakesRoomInAFullRecord) {
+  StartServers(9);
+  Eager();
+  const ChunkHandle handle = Store({1, 2, 3}).handle;
+  sim_.RunFor(absl::Seconds(6));
+  for (uint32_t s = 3; s <= ChunkRecord::kSlots; ++s) server(s).Put(handle, {1000, 7, true});
+  sim_.RunFor(absl::Minutes(5));
+  EXPECT_EQ(Readable(handle).size(), 3u);
+}
+
 TEST_F(HealingTest, DamagedReplicasAreKeptWhileNothingBetterIsThere) {
   StartServers(3);
   Eager();
