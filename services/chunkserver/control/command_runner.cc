@@ -17,6 +17,7 @@ namespace {
 // A running Delete cannot be cancelled, so a batch is limited to about a second of a hard disk.
 constexpr size_t kBatchContainersMax = 32;
 constexpr size_t kBatchFilesMax = 128;
+constexpr size_t kConvertedMax = 1024;
 
 std::vector<absl::Status> DeleteUnexpired(ChunkStore& store,
                                           const std::vector<QueuedCommand>& batch,
@@ -128,7 +129,7 @@ void CommandRunner::Advance() {
     } else if (next->queued.command.has_delete_replica()) {
       RunDeletes(next->queued);
     } else if (next->queued.command.has_label()) {
-      RunLabel(std::move(next->queued));
+      RunLabels(next->queued);
     } else {
       Run(std::move(next->queued));
     }
@@ -171,30 +172,47 @@ void CommandRunner::RunDeletes(const QueuedCommand& first) {
   });
 }
 
-absl::Status CommandRunner::Execute(ChunkStore& store, const v1::Command& command) {
-  const ChunkHandle handle(command.handle());
-  // For a Keep the queue has cancelled the deletes that waited; what ran is over.
-  return command.has_keep() ? store.LookFor(handle).status() : store.Verify(handle).status();
-}
-
 void CommandRunner::Run(QueuedCommand queued) {
-  post_blocking_([this, gate = gate_, &store = store_, queued = std::move(queued)] {
-    const auto result = MakeCommandResult(queued.command, Execute(store, queued.command));
+  const ChunkHandle handle(queued.command.handle());
+  post_blocking_([this, gate = gate_, &store = store_, handle,
+                  is_converted = converted_.erase(handle) > 0, queued = std::move(queued)] {
+    // For a Keep the queue has cancelled the deletes that waited; what ran is over.
+    const auto result = MakeCommandResult(
+        queued.command, queued.command.has_keep() ? store.LookFor(handle).status()
+                                                  : store.Verify(handle, is_converted).status());
     gate->Post([this, queued, result] { OnDone(queued, result); });
   });
 }
 
-void CommandRunner::RunLabel(QueuedCommand queued) {
-  post_blocking_(
-      [this, gate = gate_, &store = store_, labels = labels_, queued = std::move(queued)] {
-        const v1::Command& command = queued.command;
-        const ChunkHandle handle(command.handle());
-        const v1::CommandResult result =
-            command.label().has_label()
-                ? MakeCommandResult(command, labels->Put(handle, command.label().label()))
-                : ReadLabel(store, *labels, command);
-        gate->Post([this, queued, result] { OnDone(queued, result); });
-      });
+void CommandRunner::RunLabels(const QueuedCommand& first) {
+  size_t count = 0;
+  const auto fits = [&count](ChunkHandle) { return ++count < kBatchFilesMax; };
+  post_blocking_([this, gate = gate_, &store = store_, labels = labels_,
+                  batch = queue_.TakeBatch(first, fits)]() mutable {
+    // Once all are written, each file needs one sync. A failure recurs in the second pass.
+    for (const QueuedCommand& queued : batch) {
+      if (const v1::Command& command = queued.command; command.label().has_label()) {
+        labels
+            ->Put(ChunkHandle(command.handle()), command.label().label(),
+                  LabelStore::Durable::kEventually)
+            .IgnoreError();
+      }
+    }
+    std::vector<v1::CommandResult> results;
+    results.reserve(batch.size());
+    for (const QueuedCommand& queued : batch) {
+      const v1::Command& command = queued.command;
+      results.push_back(command.label().has_label()
+                            ? MakeCommandResult(command, labels->Put(ChunkHandle(command.handle()),
+                                                                     command.label().label()))
+                            : ReadLabel(store, *labels, command));
+    }
+    gate->Post([this, batch = std::move(batch), results = std::move(results)] {
+      queue_.FinishBatch();
+      for (size_t i = 0; i < batch.size(); ++i) on_result_(batch[i], results[i]);
+      Advance();
+    });
+  });
 }
 
 void CommandRunner::RunCopy(QueuedCommand queued) {
@@ -204,7 +222,11 @@ void CommandRunner::RunCopy(QueuedCommand queued) {
   order.length_bytes = replicate.length_bytes();
   order.crc32c = Crc32c{replicate.crc32c()};
   if (replicate.has_derivation()) order.derivation = replicate.derivation();
-  if (replicate.derivation().is_new()) order.crc32c.reset();
+  if (replicate.derivation().is_new()) {
+    order.crc32c.reset();
+    if (converted_.size() == kConvertedMax) converted_.clear();  // of attempts that have failed
+    if (!replicate.derivation().has_bundle()) converted_.insert(order.handle);
+  }
   order.traffic = replicate.traffic();
   order.uses_reserve = replicate.uses_reserve();
   if (traffic_ != nullptr) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
@@ -56,12 +57,13 @@ class CommandRunner {
   void Run(QueuedCommand queued);
   void RunDeletes(const QueuedCommand& first);
   void RunCopy(QueuedCommand queued);
-  void RunLabel(QueuedCommand queued);
+  void RunLabels(const QueuedCommand& first);
   void OnDone(const QueuedCommand& queued, const v1::CommandResult& result);
-  static absl::Status Execute(ChunkStore& store, const v1::Command& command);
 
   ChunkStore& store_;
   const std::shared_ptr<LabelStore> labels_;
+  std::set<ChunkHandle>
+      converted_;  // new fragments, which a trial decode reads right after their verification
   ServerIdentity& identity_;
   Clock& clock_;
   const std::shared_ptr<PostGate> gate_;

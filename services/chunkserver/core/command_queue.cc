@@ -260,7 +260,7 @@ std::optional<CommandQueue::Next> CommandQueue::TakeNext() {
     if (it->running || !is_free || it->fence_version > durable_version_) {
       continue;
     }
-    if (batch_running_ && command.has_delete_replica()) {
+    if (batch_running_ && (command.has_delete_replica() || command.has_label())) {
       continue;
     }
     Next next{.queued = it->queued, .refused = std::nullopt};
@@ -300,9 +300,9 @@ std::vector<QueuedCommand> CommandQueue::TakeBatch(const QueuedCommand& first,
   absl::flat_hash_set<uint64_t> busy;
   for (Entry& entry : queue_) {
     const v1::Command& command = entry.queued.command;
-    const bool may_run = busy.insert(command.handle()).second && command.has_delete_replica() &&
-                         !entry.running && !entry.cancelled &&
-                         entry.fence_version <= durable_version_ &&
+    const bool may_run = busy.insert(command.handle()).second &&
+                         command.order_case() == first.command.order_case() && !entry.running &&
+                         !entry.cancelled && entry.fence_version <= durable_version_ &&
                          PairOf(command) == fences_.Highest(ShardOf(command));
     if (Same(command, first.command) || (may_run && fits(ChunkHandle(command.handle())))) {
       entry.running = entry.batched = true;

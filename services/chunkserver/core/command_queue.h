@@ -131,8 +131,8 @@ class CommandQueue {
   std::optional<Next> TakeNext();
   void Finish(const QueuedCommand& done);
 
-  // Makes a batch of `first`, a Delete from TakeNext, and of the other Deletes that may run now and that
-  // `fits` accepts. It takes one slot. No further Delete starts until FinishBatch has ended them all.
+  // Makes a batch of `first`, a Delete or Label from TakeNext, and of the others of its kind that may run now and that
+  // `fits` accepts. It takes one slot. No further Delete or Label starts until FinishBatch has ended them all.
   std::vector<QueuedCommand> TakeBatch(const QueuedCommand& first,
                                        absl::FunctionRef<bool(ChunkHandle)> fits);
   void FinishBatch();

@@ -246,6 +246,8 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenOwnFile(ChunkHa
                OpenMode::kRead));
   if (from_disk) {
     file->DropCached();
+    // One request. The kernel's own read-ahead takes five, between which other readers move a hard disk's head.
+    if (facts.length_bytes <= MiB(4)) file->StartRead(0, kChunkPrefixBytes + facts.length_bytes);
   }
   ASSIGN_OR_RETURN(const uint64_t file_bytes, file->Size());
   std::string prefix(kChunkPrefixBytes, '\0');
@@ -371,9 +373,10 @@ absl::Status ChunkStore::ReadFromSuccessor(const OpenChunk& chunk, uint64_t firs
 
 absl::StatusOr<ReplicaFacts> ChunkStore::Stat(ChunkHandle handle) { return FindForUse(handle); }
 
-absl::StatusOr<ReplicaFacts> ChunkStore::Verify(ChunkHandle handle) {
+absl::StatusOr<ReplicaFacts> ChunkStore::Verify(ChunkHandle handle, bool keeps_cached) {
   ASSIGN_OR_RETURN(const std::unique_ptr<ChunkVerification> verification,
                    ChunkVerification::Start(*this, handle));
+  if (keeps_cached) verification->KeepCached();
   bool done = false;
   while (!done) {
     ASSIGN_OR_RETURN(done, verification->Step(kVerifyBytes));

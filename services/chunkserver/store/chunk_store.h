@@ -257,9 +257,9 @@ class ChunkStore {
   bool DropIfMissing(ChunkHandle handle);
 
   // Reads all of the chunk from the disk itself and checks it; its state becomes verified or
-  // corrupt. Piece by piece: store/chunk_verification.h.
+  // corrupt. `keeps_cached` is for data that will be read again soon. Piece by piece: store/chunk_verification.h.
   //   NOT_FOUND / CHUNK_NOT_FOUND; DATA_LOSS / CHECKSUM_MISMATCH
-  absl::StatusOr<ReplicaFacts> Verify(ChunkHandle handle);
+  absl::StatusOr<ReplicaFacts> Verify(ChunkHandle handle, bool keeps_cached = false);
 
   // --- deleting ---
   // Durable on return. `length_bytes` must be the chunk's, or 0 for any; of a corrupt one whatever

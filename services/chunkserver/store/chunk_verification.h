@@ -28,6 +28,8 @@ class ChunkVerification {
   // last, and the chunk is verified. Not to be called after that, nor after an error.
   //   DATA_LOSS / CHECKSUM_MISMATCH; NOT_FOUND / CHUNK_NOT_FOUND   deleted, or its file is missing
   absl::StatusOr<bool> Step(uint64_t bytes_max);
+  // For data that will be read again soon.
+  void KeepCached() { cold_ = false; }
 
   const ReplicaFacts& facts() const { return facts_; }
 
@@ -45,7 +47,7 @@ class ChunkVerification {
   ChunkStore& store_;
   const ChunkHandle handle_;
   ReplicaFacts facts_;
-  const bool cold_;       // nobody had it open for reading
+  bool cold_;             // nobody had it open for reading
   const uint64_t marks_;  // the store's, when it began
   const std::shared_ptr<const OpenChunk> chunk_;
   std::vector<char> buffer_;

@@ -61,7 +61,8 @@ absl::Status LabelStore::Put(ChunkHandle fragment, const v1::StripeLabel& label,
   ASSIGN_OR_RETURN(const std::string records, Load(fragment));
   const auto stored = FindLabel(records, fragment);
   const bool is_stored = stored.has_value() && EncodeLabel(fragment, *stored) == record;
-  if (is_stored && files.durable.contains(fragment.shard())) return absl::OkStatus();
+  const auto known = files.durable.find(fragment.shard());
+  if (is_stored && known != files.durable.end() && known->second) return absl::OkStatus();
   const bool name_is_durable = files.durable.erase(fragment.shard()) > 0 && !records.empty();
   if (!is_stored && !records.empty() &&
       records.size() % (kRecordsPerCleanUp * kLabelRecordBytes) == 0) {
@@ -74,13 +75,16 @@ absl::Status LabelStore::Put(ChunkHandle fragment, const v1::StripeLabel& label,
   if (records.empty()) RETURN_IF_ERROR(fs.CreateDir(ParentPath(path)));
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kCreate));
   if (!is_stored) RETURN_IF_ERROR(file->WriteAt(records.size(), record));
-  if (durable == Durable::kEventually) return absl::OkStatus();
+  if (durable == Durable::kEventually) {
+    if (name_is_durable) files.durable[fragment.shard()] = false;
+    return absl::OkStatus();
+  }
   RETURN_IF_ERROR(file->Sync());
   if (!name_is_durable) {
     RETURN_IF_ERROR(fs.SyncDir(ParentPath(path)));
     RETURN_IF_ERROR(fs.SyncDir(directory_));
   }
-  files.durable.insert(fragment.shard());
+  files.durable[fragment.shard()] = true;
   return absl::OkStatus();
 }
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -36,8 +36,8 @@ class LabelStore {
   // Of the shards that share a lock.
   struct Files {
     absl::Mutex mu;  // held over I/O
-    // Shards whose file is known to be durable, with its name and all its records.
-    std::set<ShardId> durable ABSL_GUARDED_BY(mu);
+    // Shards whose file is known to have a durable name, and whether all its records are durable too.
+    std::map<ShardId, bool> durable ABSL_GUARDED_BY(mu);
   };
   Files& FilesOf(ChunkHandle fragment) { return files_[fragment.shard().value() % files_.size()]; }
   // The whole records of the fragment's shard.

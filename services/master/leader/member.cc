@@ -141,18 +141,22 @@ absl::StatusOr<std::vector<Placement>> Member::PlaceChunks(const PlacementReques
   if (leader_ == nullptr) {
     return NotLeading();
   }
+  leader_->conversions.OnClientTransfer();
   return leader_->PlaceChunks(request);
 }
 
 std::vector<v1::ReplicaLocation> Member::ReadableReplicas(ChunkHandle handle,
                                                           const ChunkRecord& record) const {
-  return leader_ == nullptr ? std::vector<v1::ReplicaLocation>()
-                            : leader_->ReadableReplicas(handle, record);
+  if (leader_ == nullptr) return {};
+  leader_->conversions.OnClientTransfer();
+  return leader_->ReadableReplicas(handle, record);
 }
 
 std::vector<Placement> Member::PlaceStripes(const PlacementRequest& request,
                                             ErasureProfile profile) {
-  return leader_ == nullptr ? std::vector<Placement>() : leader_->PlaceStripes(request, profile);
+  if (leader_ == nullptr) return {};
+  leader_->conversions.OnClientTransfer();
+  return leader_->PlaceStripes(request, profile);
 }
 
 v1::Compression Member::compression() const {

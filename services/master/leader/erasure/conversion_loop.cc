@@ -27,6 +27,7 @@ constexpr absl::Duration kScanPause = absl::Milliseconds(5);
 constexpr size_t kQueuedEnough = 64;
 constexpr size_t kRecodesMax = 4096;
 constexpr int kRetryIntervals = 2;
+constexpr absl::Duration kIdleAfter = absl::Seconds(2);
 // A conversion that needs more space leaves this part of each disk free, unless it restores redundancy.
 constexpr uint64_t kKeptFreeOneIn = 10;
 
@@ -132,6 +133,8 @@ void ConversionLoop::OnReport() {
   if (!attempts_.empty()) step_.Soon();
 }
 
+void ConversionLoop::OnClientTransfer() { idle_from_ = leader_.Now() + kIdleAfter; }
+
 // --- choosing ------------------------------------------------------------------------------------
 
 void ConversionLoop::Step() {
@@ -171,8 +174,16 @@ std::string ConversionLoop::WhyNotBegin(bool yields_to_repair) const {
   return yields_to_repair && repairs ? "repair comes first" : "";
 }
 
-size_t ConversionLoop::AttemptsMax() const {
-  return std::clamp<size_t>(policy().disks() / 2, 3, 64);
+// A hard disk reaches its rate only if many fragments share each sync.
+size_t ConversionLoop::AttemptsMax(bool unpaced) const {
+  return unpaced ? std::min<size_t>(size_t{policy().disks()} * 6, 256)
+                 : std::clamp<size_t>(policy().disks() / 2, 3, 64);
+}
+
+bool ConversionLoop::IsUnpaced(const MisstoredChunk& chunk) const {
+  const std::optional<ChunkRecord> record = FindRecord(chunk.handle);
+  return record.has_value() && record->storage_class() != chunk.storage_class &&
+         leader_.Now() >= idle_from_;
 }
 
 std::optional<ChunkRecord> ConversionLoop::FindRecord(ChunkHandle chunk) const {
@@ -204,7 +215,8 @@ void ConversionLoop::BeginRecodes() {
 
 void ConversionLoop::BeginSome() {
   if (queue_.empty() || !WhyNotBegin().empty()) return;
-  while (!queue_.empty() && !blocked_ && attempts_.size() < AttemptsMax()) {
+  while (!queue_.empty() && !blocked_ &&
+         attempts_.size() < AttemptsMax(IsUnpaced(queue_.front()))) {
     const MisstoredChunk chunk = queue_.front();
     queue_.pop_front();
     const std::optional<ChunkRecord> record = FindRecord(chunk.handle);
@@ -268,6 +280,7 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
                       old.first,    chunk.profile,
                       {},           readable < old.profile.fragments()};
   if (chunk.storage_class != record.storage_class()) task.new_class = chunk.storage_class;
+  task.unpaced = IsUnpaced(chunk);
 
   const uint32_t replicas = std::clamp(policy().disks(), 1u, chunk.wanted_replicas);
   const uint32_t count = task.profile.coded() ? task.profile.fragments() : replicas;
@@ -360,7 +373,7 @@ uint64_t ConversionLoop::Send(const Conversion& conversion, const Conversion::Or
                                   LabelOf(task.chunk, NewStripe(conversion, leader_.fleet)));
   }
   const v1::TrafficClass traffic =
-      task.urgent ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE;
+      task.urgent || task.unpaced ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE;
   v1::Command::Replicate replicate;
   if (order.kind == Kind::kDecode) {
     replicate = ParityCheck(NewStripe(conversion, leader_.fleet), traffic);
@@ -374,8 +387,9 @@ uint64_t ConversionLoop::Send(const Conversion& conversion, const Conversion::Or
     derivation.set_index(order.index);
     derivation.set_is_new(task.profile.coded());
   }
+  replicate.set_deferrable(task.unpaced && !task.urgent);
   replicate.set_total_share_ppm(
-      static_cast<uint32_t>(1'000'000 / (AttemptsMax() * task.servers.size())));
+      static_cast<uint32_t>(1'000'000 / (AttemptsMax(task.unpaced) * task.servers.size())));
   return leader_.commands.Replicate(order.server, order.handle, std::move(replicate));
 }
 

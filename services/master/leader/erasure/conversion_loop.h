@@ -63,7 +63,7 @@ class PolicyTracker {
 class Leader;
 
 // Brings every chunk into the layout that the protection policy wants, a few at a time, within the
-// rate limit of rebalancing and after repair. Whatever fails is found again by a later scan, also by the
+// rate limit of rebalancing and after repair. Transitions have the limits of repair while the store is idle. Whatever fails is found again by a later scan, also by the
 // next leader, which releases the handles that this one has reserved.
 //
 // Concurrency: everything on the executor.
@@ -82,6 +82,8 @@ class ConversionLoop {
   void OnCommandResult(ServerIndex server, uint64_t command_id, const absl::Status& status);
   void OnSessionEnded(ServerIndex server);
   void OnReport();
+  // A client is about to read or write chunks.
+  void OnClientTransfer();
   // The chunk's parity does not match its data: it gets a new stripe of the same profile.
   void Recode(ChunkHandle chunk);
 
@@ -115,7 +117,8 @@ class ConversionLoop {
   void ReleaseAbandoned();
   // None if the chunk is gone, or its shard is not maintained here.
   std::optional<ChunkRecord> FindRecord(ChunkHandle chunk) const;
-  size_t AttemptsMax() const;
+  size_t AttemptsMax(bool unpaced = false) const;
+  bool IsUnpaced(const MisstoredChunk& chunk) const;
   void DescribeClasses(v1::ProtectionState& state) const;
 
   Leader& leader_;
@@ -129,6 +132,7 @@ class ConversionLoop {
   SteadyTime retry_at_;
   std::map<ChunkHandle, uint64_t> to_recode_;  // with the first fragment of the wrong stripe
   SteadyTime recode_at_;
+  SteadyTime idle_from_;
   bool blocked_ = false;    // until the next tick
   size_t proposed_ = 0;     // commands other than an attempt's that have no outcome yet
   std::string last_error_;  // since the last success

@@ -27,6 +27,7 @@ struct ConversionTask {
   std::vector<ServerIndex> servers;  // by fragment; of 1+0, the replicas
   bool urgent = false;               // the chunk lacks redundancy now
   std::optional<StorageClass> new_class = std::nullopt;
+  bool unpaced = false;  // it has the limits of repair
 
   StripeGeometry geometry() const { return {profile, facts.length_bytes}; }
   // The fragments', and one for the trial decode, which is never stored.
