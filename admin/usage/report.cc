@@ -73,8 +73,10 @@ ReportBuilder::ReportBuilder(const v1::admin::ReportUsageRequest& request, const
     }
     if (request.by() != "tag" || (owner_.has_value() && s3::OwnerOf(bucket) != *owner_)) continue;
     for (const auto& [key, value] : TagsOf(bucket)) {
-      if (!request.tag().empty() && key != request.tag()) continue;
-      tags_[bucket.name].push_back(absl::StrCat(key, "=", value));
+      std::string tag = absl::StrCat(key, "=", value);
+      if (request.tag().empty() || request.tag() == key || request.tag() == tag) {
+        tags_[bucket.name].push_back(std::move(tag));
+      }
     }
   }
   const int64_t interval_ms = range.resolution.interval_ms;

@@ -61,6 +61,8 @@ void AddCheckVerbs(Verbs& verbs);
 void AddSettingsVerb(Verbs& verbs);
 void AddProtectionVerb(Verbs& verbs);
 void AddClassVerbs(Verbs& verbs);
+// Adds the table of classes to a text report, if the store defines any.
+absl::Status PrintDefinedClasses(Command& command);
 void AddBucketClassVerb(Verbs& verbs);
 void AddSpaceVerb(Verbs& verbs);
 void AddPoolVerbs(Verbs& verbs);

@@ -119,6 +119,13 @@ absl::Status RunBucketClass(Command& command, const ClassFlags& flags) {
 
 }  // namespace
 
+absl::Status PrintDefinedClasses(Command& command) {
+  if (command.options.json) return absl::OkStatus();
+  const auto report = command.Call<api::ClassReport>(api::ListClassesRequest());
+  return report.ok() && report->classes_size() > 1 ? Print("\n" + ClassesText(*report))
+                                                   : absl::OkStatus();
+}
+
 void AddClassVerbs(Verbs& verbs) {
   const auto flags = std::make_shared<ClassFlags>();
   const auto check = [flags](const std::set<std::string>&) { return CheckClassFlags(*flags); };

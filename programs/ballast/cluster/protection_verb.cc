@@ -102,7 +102,9 @@ absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
       return absl::CancelledError("stopped waiting; the conversion continues");
     RETURN_IF_ERROR(ended);
   }
-  return PrintEither(command, report, ProtectionText({report.settings(), report.state()}));
+  RETURN_IF_ERROR(
+      PrintEither(command, report, ProtectionText({report.settings(), report.state()})));
+  return report.settings().classes().empty() ? absl::OkStatus() : PrintDefinedClasses(command);
 }
 
 }  // namespace
@@ -218,6 +220,7 @@ absl::Status RunSpace(Command& command) {
   RETURN_IF_ERROR(
       PrintEither(command, status.space(), SpaceTableText(status.space(), status.capacity())));
   if (command.options.json || status.has_outage()) return absl::OkStatus();
+  RETURN_IF_ERROR(PrintDefinedClasses(command));
   const auto buckets = command.Call<api::ListBucketsResponse>(api::ListBucketsRequest());
   if (absl::IsPermissionDenied(buckets.status())) return absl::OkStatus();
   RETURN_IF_ERROR(buckets.status());

@@ -16,6 +16,7 @@
 #include "common/types/chunks/profile_choice.h"
 #include "common/types/ids.h"
 #include "common/types/objects/buckets.h"
+#include "common/types/objects/storage_class.h"
 #include "programs/ballast/output/text_output.h"
 #include "protos/protection.pb.h"
 
@@ -151,13 +152,16 @@ std::string ExplanationText(const v1::ExplainResponse& explanation, const Server
         coded     ? "erasure-coded"
         : bundled ? "bundled"
                   : Quantity(object.wanted_replicas(), "replica wanted", "replicas wanted");
-    absl::StrAppend(
-        &text, PrintableKey(object.key()), ": generation ", object.generation(), ", ",
-        FormatBytes(object.size_bytes()),
-        object.is_inline()
-            ? std::string(", kept with the metadata")
-            : absl::StrCat(" in ", Quantity(object.chunk_count(), "chunk", "chunks"), ", ", wanted),
-        "\n");
+    absl::StrAppend(&text, PrintableKey(object.key()), ": generation ", object.generation(), ", ",
+                    FormatBytes(object.size_bytes()),
+                    object.is_inline()
+                        ? std::string(", kept with the metadata")
+                        : absl::StrCat(" in ", Quantity(object.chunk_count(), "chunk", "chunks"),
+                                       ", ", wanted));
+    for (const v1::UserMetadata& entry : object.metadata()) {
+      if (entry.name() == kStorageClassEntry) text += ", class " + PrintableText(entry.value());
+    }
+    text += "\n";
   }
   if (explanation.has_server()) {
     const v1::ServerStatus& server = explanation.server();

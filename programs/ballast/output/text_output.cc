@@ -22,6 +22,7 @@
 #include "common/types/error.h"
 #include "common/types/error_texts.h"
 #include "common/types/objects/buckets.h"
+#include "common/types/objects/storage_class.h"
 #include "programs/ballast/output/upgrade_text.h"
 
 namespace ballast::client {
@@ -198,7 +199,8 @@ std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>
   }
   if (object.lock().legal_hold() == v1::LEGAL_HOLD_ON) table.Row({"legal hold", "on"});
   for (const v1::UserMetadata& entry : object.metadata()) {
-    table.Row({absl::StrCat("meta.", PrintableKey(entry.name())), PrintableKey(entry.value())});
+    table.Row({entry.name() == kStorageClassEntry ? "class" : "meta." + PrintableKey(entry.name()),
+               PrintableKey(entry.value())});
   }
   return table.ToString();
 }

@@ -64,16 +64,21 @@ std::string UsageCsv(const api::UsageReport& report, const std::string& by) {
   for (const api::UsageRow& row : report.rows()) {
     for (const api::StoredBytes& stored : row.classes()) classes.insert(stored.storage_class());
   }
-  std::string text = by +
-                     ",owner,requests,client_errors,server_errors,received_bytes,sent_bytes,"
-                     "stored_bytes,growth_bytes,average_stored_bytes";
+  const bool stores = by != "key";
+  if (!stores) classes.clear();
+  std::string text =
+      absl::StrCat(by, ",owner,requests,client_errors,server_errors,received_bytes,sent_bytes",
+                   stores ? ",stored_bytes,growth_bytes,average_stored_bytes" : "");
   for (const std::string& name : classes) absl::StrAppend(&text, ",", name, "_bytes");
   for (const api::UsageRow& row : report.rows()) {
     const api::Traffic& traffic = row.traffic();
     absl::StrAppend(&text, "\n", CsvTextCell(row.name()), ",", CsvTextCell(row.user()), ",",
                     traffic.requests(), ",", traffic.client_errors(), ",", traffic.server_errors(),
-                    ",", traffic.received_bytes(), ",", traffic.sent_bytes(), ",",
-                    row.stored_bytes(), ",", row.growth_bytes(), ",", row.average_stored_bytes());
+                    ",", traffic.received_bytes(), ",", traffic.sent_bytes());
+    if (stores) {
+      absl::StrAppend(&text, ",", row.stored_bytes(), ",", row.growth_bytes(), ",",
+                      row.average_stored_bytes());
+    }
     for (const std::string& name : classes) {
       const auto found = std::ranges::find(row.classes(), name, &api::StoredBytes::storage_class);
       absl::StrAppend(&text, ",", found == row.classes().end() ? 0 : found->size_bytes());
@@ -133,7 +138,8 @@ void AddUsageVerb(client::Verbs& verbs) {
           [flags](const std::set<std::string>& given) { return CheckUsageFlags(*flags, given); })
       .NoEnvironment()
       .String("--by", &flags->by, "What a row is: bucket, user, key or tag")
-      .String("--tag", &flags->tag, "With --by tag: only the bucket tags with this key")
+      .String("--tag", &flags->tag,
+              "With --by tag: only the bucket tags with this KEY or KEY=VALUE")
       .String("--since", &flags->since,
               "Beginning: 2026-12-01T00:00:00Z, local '2026-12-01 08:00', or an age such as 12h")
       .String("--until", &flags->until, "End, in the same form (default: now)")

@@ -63,6 +63,9 @@ class ClassesTest(ErasureCase):
             self.assertEqual((self.places(key), self.layouts(key)), (set(self.slow), {"2+2"}), key)
             self.assertEqual(self.head(key)["StorageClass"], COLD, key)
         self.assertLessEqual(self.places("cold-small"), set(self.slow))
+        cold = f"{BUCKET}/cold-large"
+        for words in (("explain", cold), ("stat", cold), ("space",), ("protection",)):
+            self.assertRegex(self.ballast(*words), f"(?m)(class +|^){COLD}")
         self.assertEqual([self.head(key)["StorageClass"] for key in ("named", "undefined")], [None, "GLACIER"])
         self.assertEqual({name: (one["survive"], one["stored_bytes"]) for name, one in self.classes().items()},
                          {"STANDARD": (1, 7 * MIB + SMALL), COLD: (2, 10 * MIB + SMALL)})
