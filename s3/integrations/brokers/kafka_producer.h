@@ -29,7 +29,7 @@ class KafkaProducer {
   KafkaProducer& operator=(const KafkaProducer&) = delete;
 
   // Does not wait for the network. Without `batches`, the broker judges each message by itself.
-  absl::Status Start(bool batches);
+  absl::Status Start(bool batches, bool creates_topic = true);
   // The outcome of each message, as in BrokerSender. Requires: it has started, and no earlier
   // message has failed.
   std::vector<absl::Status> Publish(absl::Span<const BrokerMessage> messages,

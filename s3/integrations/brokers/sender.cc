@@ -95,7 +95,7 @@ std::string ConnectedTo(const std::string& address, const Tls& tls) {
 
 absl::StatusOr<std::vector<std::string>> Verify(const Kafka& kafka, const Deadline& deadline) {
   KafkaProducer producer(kafka);
-  RETURN_IF_ERROR(producer.Start(/*batches=*/true));
+  RETURN_IF_ERROR(producer.Start(/*batches=*/true, /*creates_topic=*/false));
   ASSIGN_OR_RETURN(const int partitions, producer.LookUpTopic(deadline));
   RETURN_IF_ERROR(producer.ReachLeaders(partitions, deadline));
   std::vector<std::string> verified = {ConnectedTo(kafka.brokers, kafka.tls)};
