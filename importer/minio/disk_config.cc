@@ -14,7 +14,6 @@
 #include "catalog/config/integration_rules.h"
 #include "catalog/config/webhooks.h"
 #include "catalog/documents/notification_rules.h"
-#include "catalog/keys/vault/transit.h"
 #include "catalog/policy/grants.h"
 #include "catalog/protocol/errors.h"
 #include "common/base/log.h"
@@ -359,14 +358,6 @@ absl::Status MasterKeyError(absl::string_view what) {
 
 }  // namespace
 
-minio::MasterKeys MasterKeysOf(const minio::Deployment& deployment, const MinioDisks& disks) {
-  minio::MasterKeys found(disks.kms_secret_key);
-  if (disks.vault == nullptr) return found;
-  const auto stored = ReadServerConfig(deployment, disks).value_or(minio::ServerConfig());
-  found.vault = disks.vault->Opener(stored.settings);
-  return found;
-}
-
 absl::Status CheckMasterKey(const minio::Deployment& deployment, const MinioDisks& disks) {
   if (disks.kms_secret_key.empty() && disks.skips_locked) return absl::OkStatus();
   const auto stored = minio::ReadSystemObject(deployment, minio::kServerConfigKey);
@@ -382,12 +373,7 @@ absl::Status CheckMasterKey(const minio::Deployment& deployment, const MinioDisk
 absl::Status CheckNothingLocked(const Report& survey, const MinioDisks& disks) {
   if (disks.skips_locked) return absl::OkStatus();
   const std::vector<std::string> locked = survey.FailureLines(minio::kNeedsMasterKeyCode);
-  if (!locked.empty()) return MasterKeyError(locked.front());
-  const std::vector<std::string> in_vault = survey.FailureLines(minio::kNeedsVaultCode);
-  if (in_vault.empty()) return absl::OkStatus();
-  return absl::PermissionDeniedError(
-      absl::StrCat("cannot read MinIO's ", in_vault.front(),
-                   ". Set them to the values that MinIO last ran with"));
+  return locked.empty() ? absl::OkStatus() : MasterKeyError(locked.front());
 }
 
 absl::Status CheckDestinationKey(const AdminCall& admin, bool with_secrets) {
@@ -401,55 +387,6 @@ absl::Status CheckDestinationKey(const AdminCall& admin, bool with_secrets) {
       "MinIO's key is not on its disks, but the destination may protect the copies only with one "
       "that is. Import into a store that has --sealing-key-wrap or was created with "
       "MINIO_KMS_SECRET_KEY, or pass --allow-key-on-disks");
-}
-
-namespace {
-
-// Only the keys that MinIO had: a volume must not name a file to be sent as a token.
-config::Values VariablesOfStoredVault(const config::Settings& stored) {
-  config::Values variables;
-  for (const char* key :
-       {"endpoint", "key_name", "namespace", "approle_id", "approle_secret", "capath"}) {
-    const std::string value = config::ValueOf(stored, config::kVault, key);
-    if (!value.empty()) variables[config::VariableOf(config::kVault, key)] = value;
-  }
-  return variables;
-}
-
-}  // namespace
-
-MinioVault::MinioVault(keys::VaultAccess access, Retry retry)
-    : access_(std::move(access)), retry_(std::move(retry)) {}
-
-absl::StatusOr<std::string> MinioVault::Decrypt(vault::Transit& transit, const std::string& name,
-                                                const std::string& context,
-                                                const std::string& sealed) {
-  std::string key;
-  const auto attempt = [&]() -> absl::Status {
-    ASSIGN_OR_RETURN(key, transit.DecryptWithContext(name, context, sealed));
-    return absl::OkStatus();
-  };
-  RETURN_IF_ERROR(retry_ == nullptr ? attempt() : retry_(attempt));
-  has_opened_ = true;
-  return key;
-}
-
-minio::MasterKeys::Vault MinioVault::Opener(const config::Settings& stored) {
-  auto clients = access_.Clients();
-  if (clients.ok() && clients->empty())
-    clients = keys::VaultAccess{VariablesOfStoredVault(stored), access_.authorities}.Clients();
-  if (clients.ok() && clients->empty()) return nullptr;
-  return [this, clients](const std::string& name, const std::string& context,
-                         const std::string& sealed) -> absl::StatusOr<std::string> {
-    RETURN_IF_ERROR(clients.status());
-    absl::Status failure;
-    for (const auto& transit : *clients) {
-      absl::StatusOr<std::string> key = Decrypt(*transit, name, context, sealed);
-      if (key.ok()) return key;
-      if (failure.ok() || absl::IsFailedPrecondition(failure)) failure = key.status();
-    }
-    return failure;
-  };
 }
 
 }  // namespace ballast::s3::importer

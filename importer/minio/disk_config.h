@@ -11,7 +11,6 @@
 #include "absl/status/statusor.h"
 #include "admin/minio/iam_archive.h"
 #include "catalog/config/minio_config.h"
-#include "catalog/keys/vault/vault_wrapping.h"
 #include "client/public/cancellation.h"
 #include "importer/minio/disk_conversion.h"
 #include "importer/minio/disks/data_keys.h"
@@ -63,9 +62,6 @@ void ApplyServerConfig(const minio::Deployment& deployment, const MinioDisks& di
 
 // What an import does with MINIO_KMS_SECRET_KEY besides opening objects.
 
-// What opens the objects. It must not outlive `disks`.
-minio::MasterKeys MasterKeysOf(const minio::Deployment& deployment, const MinioDisks& disks);
-
 // PERMISSION_DENIED if MinIO's configuration shows that the key of `disks` is wrong, or that it is
 // missing and that is not accepted.
 absl::Status CheckMasterKey(const minio::Deployment& deployment, const MinioDisks& disks);
@@ -75,27 +71,5 @@ absl::Status CheckNothingLocked(const Report& survey, const MinioDisks& disks);
 // FAILED_PRECONDITION unless the destination is known to protect objects, and with `with_secrets` also
 // secret keys, by a key that is not on its disks. `admin` may be null.
 absl::Status CheckDestinationKey(const AdminCall& admin, bool with_secrets);
-
-// Opens the data keys of a MinIO that used Vault without KES (importer/minio/FORMATS.md#encryption).
-// Thread-safe.
-class MinioVault {
- public:
-  // Runs an attempt, and may repeat it while it is UNAVAILABLE.
-  using Retry = std::function<absl::Status(absl::FunctionRef<absl::Status()>)>;
-
-  explicit MinioVault(keys::VaultAccess access, Retry retry = nullptr);
-
-  // Uses MinIO's `stored` settings only if the variables name no Vault. It must not outlive this object.
-  minio::MasterKeys::Vault Opener(const config::Settings& stored);
-  bool has_opened_a_key() const { return has_opened_; }
-
- private:
-  absl::StatusOr<std::string> Decrypt(vault::Transit& transit, const std::string& name,
-                                      const std::string& context, const std::string& sealed);
-
-  const keys::VaultAccess access_;
-  const Retry retry_;
-  std::atomic<bool> has_opened_ = false;
-};
 
 }  // namespace ballast::s3::importer

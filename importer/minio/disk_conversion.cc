@@ -202,7 +202,7 @@ absl::Status CopyDifference(const DiskImport& import, Store& destination, const 
   ImportOptions options = import.options;
   options.consume = false;
   options.source_is_live = disks.is_live;
-  DiskStore all(deployment, options, report, import.cancel, MasterKeysOf(deployment, disks));
+  DiskStore all(deployment, options, report, import.cancel, disks.kms_secret_key);
   ASSIGN_OR_RETURN(const Selection buckets, all.SelectAllBuckets());
   SplitSource source(all, options.retries, import.cancel,
                      [&all](const StoreRequest& request) -> SplitSource::Response {
@@ -276,22 +276,6 @@ AdminCall AdminOf(client::Client& client, client::Cancellation& cancel) {
   };
 }
 
-constexpr char kReplicationEnds[] =
-    ": its replication to another store would end; remove the rules with 'mc replicate rm', and "
-    "add them with 'ballast replicate add' after the conversion";
-
-bool HasEnabledReplication(const BucketJob& job) {
-  pugi::xml_document document;
-  const pugi::xml_node root =
-      ParseRoot(document, ReadSetting(job, job.source, "replication").value_or(""),
-                "ReplicationConfiguration")
-          .value_or(pugi::xml_node());
-  for (const pugi::xml_node rule : root.children("Rule")) {
-    if (TextOf(rule, "Status") != "Disabled") return true;
-  }
-  return false;
-}
-
 constexpr char kOwnObjectsObjection[] = "it would apply to objects that MinIO lacks";
 
 absl::Status FollowBucketSettings(client::Client& client, BucketJob job) {
@@ -318,8 +302,7 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
   std::vector<std::string> replicated;
   const auto import_bucket = [&](BucketJob job, const std::vector<std::string>& prefixes) {
     without_null.insert(job.bucket);
-    if (HasEnabledReplication(job))
-      replicated.push_back(PrintableText(job.bucket) + kReplicationEnds);
+    NoteReplication(job, replicated);
     job.before_key = [&](const BucketJob& own, const std::string& /*key*/, const History& source,
                          History& /*destination*/) {
       if (std::ranges::any_of(source, &Entry::is_null)) without_null.erase(own.bucket);

@@ -32,8 +32,6 @@ namespace minio {
 class DiskFiles;
 }  // namespace minio
 
-class MinioVault;
-
 struct MinioDisks {
   // The directories that contain .minio.sys, of all sets and pools, in any order. One that is missing
   // or has no format.json counts as a lost disk. A directory `.ballast` in them is ignored.
@@ -47,8 +45,7 @@ struct MinioDisks {
   minio::DiskFiles* files = nullptr;  // null: the paths are this machine's
   // What needs a master key that is not given is unconvertible, instead of an error.
   bool skips_locked = false;
-  bool is_live = false;  // MinIO may be running
-  std::shared_ptr<MinioVault> vault = nullptr;
+  bool is_live = false;
   std::map<std::string, std::string> variables = {};  // they override the stored configuration
 };
 

@@ -175,8 +175,7 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   if (import.options.consume) RETURN_IF_ERROR(CheckConsumable(deployment));
   for (const std::string& note : deployment.notes) report.AddNote("", "disks", note);
   RETURN_IF_ERROR(CheckMasterKey(deployment, import.disks));
-  DiskStore source(deployment, import.options, report, import.cancel,
-                   MasterKeysOf(deployment, import.disks));
+  DiskStore source(deployment, import.options, report, import.cancel, import.disks.kms_secret_key);
   ASSIGN_OR_RETURN(const Selection selection, SelectBuckets(import.selection, deployment, source));
   StoreJob job{import.options, source, destination, report, import.cancel, admin};
   job.import_bucket = import.import_bucket;
@@ -234,7 +233,7 @@ absl::StatusOr<SpaceNeeds> DiskImport::Forecast(Store* destination, const AdminC
                                                 bool with_reserves, Report& report) const {
   ASSIGN_OR_RETURN(const minio::Deployment deployment,
                    minio::OpenDeployment(disks.paths, disks.files));
-  DiskStore source(deployment, options, report, cancel, MasterKeysOf(deployment, disks));
+  DiskStore source(deployment, options, report, cancel, disks.kms_secret_key);
   ASSIGN_OR_RETURN(const Selection buckets, SelectBuckets(selection, deployment, source));
   ASSIGN_OR_RETURN(DestinationSpace space, MeasureDestination(admin, disks.paths, cancel));
   if (disks.is_live) ReserveHeadroom(space);
@@ -244,17 +243,15 @@ absl::StatusOr<SpaceNeeds> DiskImport::Forecast(Store* destination, const AdminC
   planned.source_is_live = disks.is_live;
   const StoreJob job{planned, source, destination == nullptr ? nothing : *destination,
                      report,  cancel, admin};
-  ASSIGN_OR_RETURN(const SpaceNeeds needs,
-                   ForecastSpace(job, deployment, buckets, space, with_reserves,
-                                 MasterKeysOf(deployment, disks)));
+  ASSIGN_OR_RETURN(const SpaceNeeds needs, ForecastSpace(job, deployment, buckets, space,
+                                                         with_reserves, disks.kms_secret_key));
   if (disks.is_live) return needs;
   if (needs.missing_to_consume_bytes == 0 || (!space.converting && space.chunks_converted == 0))
     return needs;
   // An interrupted import leaves small objects that still have all their replicas.
   ASSIGN_OR_RETURN(DestinationSpace settled, MeasureSettledDestination(admin, disks.paths, cancel));
   settled.may_encrypt_new_buckets = may_encrypt_new_buckets;
-  return ForecastSpace(job, deployment, buckets, settled, with_reserves,
-                       MasterKeysOf(deployment, disks));
+  return ForecastSpace(job, deployment, buckets, settled, with_reserves, disks.kms_secret_key);
 }
 
 absl::Status DiskImport::Run(Store& destination, const AdminCall& admin, Report& report) const {

@@ -281,9 +281,9 @@ double ForecastWrites(const KeySpace& key, const BucketLayout& layout, SpaceFore
 class ForecastWalk {
  public:
   ForecastWalk(const StoreJob& job, const DestinationSpace& space, bool with_reserves,
-               const minio::MasterKeys& master_keys, Sizing sizing)
+               const std::string& master_key, Sizing sizing)
       : job_(job),
-        master_keys_(master_keys),
+        master_key_(master_key),
         space_(space),
         sizing_(sizing),
         less_parity_(WithLessParity(space.LayoutOf(""), space.volumes)),
@@ -346,7 +346,7 @@ class ForecastWalk {
       RETURN_IF_ERROR(FinishKeys(bucket, stored->is_consumed ? 0 : keys_at_once_ - 1));
       if (stored->is_consumed) Free(0, MeasureFilesOfKey(*stored));
       if (stored->versions.empty() || stored->key.empty()) continue;
-      StartKey(space_.LayoutOf(bucket), sizing, HistoryOf(stored, master_keys_),
+      StartKey(space_.LayoutOf(bucket), sizing, HistoryOf(stored, master_key_),
                copy.has_value() && copy->key == stored->key ? copy->history : History());
     }
     return absl::CancelledError("interrupted");
@@ -405,7 +405,7 @@ class ForecastWalk {
   }
 
   const StoreJob& job_;
-  const minio::MasterKeys& master_keys_;
+  const std::string& master_key_;
   const DestinationSpace& space_;
   const Sizing sizing_;
   const size_t keys_at_once_ = std::clamp<size_t>(
@@ -424,9 +424,9 @@ class ForecastWalk {
 
 absl::StatusOr<SpaceNeeds> ForecastSpace(const StoreJob& job, const minio::Deployment& deployment,
                                          const Selection& selection, const DestinationSpace& space,
-                                         bool with_reserves, const minio::MasterKeys& master_keys) {
+                                         bool with_reserves, const std::string& master_key) {
   const auto walk = [&](Sizing sizing) {
-    return ForecastWalk(job, space, with_reserves, master_keys, sizing);
+    return ForecastWalk(job, space, with_reserves, master_key, sizing);
   };
   ForecastWalk plain = walk(Sizing::kPlain);
   ASSIGN_OR_RETURN(SpaceNeeds needs, plain.Run(deployment, selection));

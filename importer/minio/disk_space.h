@@ -20,7 +20,7 @@ namespace ballast::s3::importer {
 // that MinIO compressed, or beside a live MinIO estimates its size.
 absl::StatusOr<SpaceNeeds> ForecastSpace(const StoreJob& job, const minio::Deployment& deployment,
                                          const Selection& selection, const DestinationSpace& space,
-                                         bool with_reserves, const minio::MasterKeys& master_keys);
+                                         bool with_reserves, const std::string& master_key);
 
 // Admits only as many keys as the destination has room for with full redundancy, so that keys which
 // fit one after the other do not fail together. For one thread. Its arguments outlive it.

@@ -66,14 +66,6 @@ void KeepSafest(const minio::Record& record, ErasureProfile& safest) {
   if (std::pair(own.parity, own.data) > std::pair(safest.parity, safest.data)) safest = own;
 }
 
-// An outage must not make a version count as unconvertible, which may be skipped.
-absl::StatusOr<History> UnlessVaultFailed(History history) {
-  for (const Entry& entry : history) {
-    if (minio::IsVaultFailure(entry.obstacle)) return entry.obstacle;
-  }
-  return history;
-}
-
 // What the S3 endpoint accepts.
 constexpr size_t kStorableKeyBytesMax = 1024;
 constexpr size_t kStorableMetadataBytesMax = kUserMetadataBytesMax - KiB(2);
@@ -208,7 +200,7 @@ class DiskStore::Keys final : public KeyStream {
       if (stored->versions.empty()) continue;
       if (stored->key.empty() && stored->files.empty()) return stored->versions.front().problem;
       if (stored->key.empty()) continue;  // a file xl.meta in the bucket's own directory
-      ASSIGN_OR_RETURN(History history, UnlessVaultFailed(HistoryOf(stored, store_.master_keys_)));
+      History history = HistoryOf(stored, store_.master_key_);
       KeyHistory found{stored->key, std::move(history)};
       uint64_t bytes = 0;
       for (const Entry& entry : found.history) bytes += entry.obstacle.ok() ? entry.size_bytes : 0;
@@ -248,13 +240,12 @@ class DiskStore::Keys final : public KeyStream {
 };
 
 DiskStore::DiskStore(const minio::Deployment& deployment, const ImportOptions& options,
-                     Report& report, const client::Cancellation& cancel,
-                     minio::MasterKeys master_keys)
+                     Report& report, const client::Cancellation& cancel, std::string master_key)
     : Store(options.retries, cancel),
       deployment_(deployment),
       options_(options),
       report_(report),
-      master_keys_(std::move(master_keys)) {}
+      master_key_(std::move(master_key)) {}
 
 absl::StatusOr<bool> DiskStore::HasObjects(const std::string& bucket) const {
   minio::KeyWalker walker(deployment_, bucket, "");
@@ -328,11 +319,11 @@ std::unique_ptr<KeyStream> DiskStore::ListKeys(const std::string& bucket, const 
 absl::StatusOr<History> DiskStore::ListHistory(const std::string& bucket, const std::string& key,
                                                bool /*versions*/) {
   ASSIGN_OR_RETURN(const auto stored, minio::LoadKey(deployment_, bucket, key));
-  return UnlessVaultFailed(HistoryOf(stored, master_keys_));
+  return HistoryOf(stored, master_key_);
 }
 
 History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
-                  const minio::MasterKeys& master_keys) {
+                  const std::string& master_key) {
   const std::string path = absl::StrCat(key->bucket, "/", key->key);
   History history;
   for (const minio::Version& version : key->versions) {
@@ -342,7 +333,7 @@ History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
     entry.is_marker = record.is_marker;
     // The destination takes no time before 1970.
     entry.modified_unix_ms = std::max<int64_t>(record.modified_unix_ns / 1'000'000, 1000);
-    absl::StatusOr<minio::Content> content = minio::DescribeContent(record, path, master_keys);
+    absl::StatusOr<minio::Content> content = minio::DescribeContent(record, path, master_key);
     entry.size_bytes = content.ok() ? content->size_bytes : record.coding.size_bytes;
     if (content.ok()) entry.etag = BareEtag(content->etag);
     entry.is_authenticated = content.ok() && !content->key.empty();

@@ -26,7 +26,7 @@ namespace ballast::s3::importer {
 class DiskStore final : public Store {
  public:
   DiskStore(const minio::Deployment& deployment, const ImportOptions& options, Report& report,
-            const client::Cancellation& cancel, minio::MasterKeys master_keys = "");
+            const client::Cancellation& cancel, std::string master_key = "");
 
   // All buckets, also those whose settings are damaged.
   absl::StatusOr<Selection> SelectAllBuckets();
@@ -59,7 +59,7 @@ class DiskStore final : public Store {
   const minio::Deployment& deployment_;
   const ImportOptions& options_;
   Report& report_;
-  const minio::MasterKeys master_keys_;
+  const std::string master_key_;
   std::atomic<uint64_t> largest_key_bytes_ = 0;
   ErasureProfile shards_;
   std::function<void(const std::string&)> before_listing_;
@@ -75,6 +75,6 @@ struct StoredVersion {
 
 // An entry that cannot be read, or that Ballast would refuse, has an obstacle.
 History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key,
-                  const minio::MasterKeys& master_keys = "");
+                  const std::string& master_key = "");
 
 }  // namespace ballast::s3::importer

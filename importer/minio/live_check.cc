@@ -13,6 +13,8 @@
 #include "admin/minio/encrypted_body.h"
 #include "catalog/config/minio_config.h"
 #include "catalog/documents/setting_table.h"
+#include "catalog/protocol/xml.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"
@@ -84,6 +86,23 @@ DestinationSpace SpaceOfNewStore(const PlannedStore& planned, const std::vector<
   return space;
 }
 
+// For the keys of one bucket, in their order. `above`: those earlier keys that are prefixes of the last one.
+void NoteDifferences(const BucketJob& job, const std::string& key, const History& history,
+                     std::vector<std::string>& above, std::map<std::string, std::string>& rows) {
+  const auto note = [&](const char* row, bool applies) {
+    if (applies && !rows.contains(row)) rows[row] = absl::StrCat(job.bucket, "/", key);
+  };
+  while (!above.empty() && !key.starts_with(above.back())) above.pop_back();
+  note("Keys below keys",
+       absl::c_any_of(above, [&key](const std::string& one) { return key[one.size()] == '/'; }));
+  above.push_back(key);
+  note("Keys that end in a slash",
+       key.ends_with('/') && job.source_versioning == Versioning::kEnabled);
+  note("Empty prefixes", key.contains('/') && !history.empty() && history.back().is_marker);
+  note("ETags",
+       absl::c_any_of(history, [](const Entry& entry) { return entry.etag.contains('-'); }));
+}
+
 class DiskChecker {
  public:
   DiskChecker(const MinioDisks& disks, const PlannedStore& planned,
@@ -98,7 +117,7 @@ class DiskChecker {
                  .skip_damaged = true,
                  .source_is_live = true,
                  .adopts_configuration = true},
-        objects_(deployment, options_, report_, cancel_, MasterKeysOf(deployment, disks)),
+        objects_(deployment, options_, report_, cancel_, disks.kms_secret_key),
         source_(objects_, options_.retries, cancel_, [this](const StoreRequest& request) {
           return minio_ == nullptr ? objects_.Open(request) : minio_->Open(request);
         }) {}
@@ -112,7 +131,8 @@ class DiskChecker {
     survey.markers = report_.counts.markers;
     survey.bytes = report_.counts.bytes;
     survey.unconvertible = report_.FailureLines();
-    survey.unconvertible_count = report_.failure_count();
+    survey.unconvertible.append_range(replicated_);
+    survey.unconvertible_count = report_.failure_count() + replicated_.size();
     survey.notes = report_.NoteLines();
     check_.downtime.versions = survey.versions + survey.markers;
     check_.downtime.bytes = survey.bytes;
@@ -124,8 +144,14 @@ class DiskChecker {
 
  private:
   absl::Status SurveyBucket(BucketJob job, const std::vector<std::string>& prefixes) {
-    job.before_key = [this](const BucketJob& own, const std::string& /*key*/, const History& source,
-                            History& /*destination*/) {
+    NoteReplication(job, replicated_);
+    if (!ReadSetting(job, job.source, "policy").value_or("").empty()) {
+      check_.differences.try_emplace("Bucket policies", job.bucket);
+    }
+    std::vector<std::string> above;
+    job.before_key = [this, &above](const BucketJob& own, const std::string& key,
+                                    const History& source, History& /*destination*/) {
+      NoteDifferences(own, key, source, above, check_.differences);
       if (own.source_locks) check_.downtime.locked_versions += source.size();
       const Entry& newest = source.back();
       if (newest.obstacle.ok() && newest.size_bytes >= kSampleBytesMin &&
@@ -222,9 +248,8 @@ class DiskChecker {
         check_.layout = layout;
         DestinationSpace space = SpaceOfNewStore(planned_, disks, layout);
         if (with_headroom) ReserveHeadroom(space);
-        ASSIGN_OR_RETURN(needs,
-                         ForecastSpace(job, deployment_, buckets_, space,
-                                       /*with_reserves=*/true, MasterKeysOf(deployment_, disks_)));
+        ASSIGN_OR_RETURN(needs, ForecastSpace(job, deployment_, buckets_, space,
+                                              /*with_reserves=*/true, disks_.kms_secret_key));
         if (needs.missing_to_copy_bytes == 0) return absl::OkStatus();
       }
     }
@@ -244,10 +269,25 @@ class DiskChecker {
   Selection buckets_;
   std::map<std::string, std::string> events_;
   std::vector<std::shared_ptr<const StoredVersion>> sample_;
+  std::vector<std::string> replicated_;
   DiskCheck check_;
 };
 
 }  // namespace
+
+void NoteReplication(const BucketJob& job, std::vector<std::string>& unconvertible) {
+  pugi::xml_document document;
+  const pugi::xml_node root =
+      ParseRoot(document, ReadSetting(job, job.source, "replication").value_or(""),
+                "ReplicationConfiguration")
+          .value_or(pugi::xml_node());
+  const auto is_enabled = [](pugi::xml_node rule) { return TextOf(rule, "Status") != "Disabled"; };
+  if (absl::c_none_of(root.children("Rule"), is_enabled)) return;
+  unconvertible.push_back(absl::StrCat(
+      PrintableText(job.bucket),
+      ": its replication to another store would end; remove the rules with 'mc replicate rm', and "
+      "add them with 'ballast replicate add' after the conversion"));
+}
 
 absl::StatusOr<DiskCheck> CheckDisks(const MinioDisks& disks, const PlannedStore& planned) {
   ASSIGN_OR_RETURN(const minio::Deployment deployment, planned.machines == 1

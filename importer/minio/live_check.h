@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -43,7 +44,12 @@ struct DiskCheck {
   uint64_t free_bytes = 0;
   bool leaves_headroom = false;
   DowntimeBasis downtime;
+  // The rows of docs/s3/minio_differences.md that concern this data, each with an example.
+  std::map<std::string, std::string> differences;
 };
+
+// Adds a line if the job's bucket has an enabled replication rule, which a conversion would end.
+void NoteReplication(const BucketJob& job, std::vector<std::string>& unconvertible);
 
 // Only reads. Errors: those of SurveyDisks, and of the requests to MinIO.
 absl::StatusOr<DiskCheck> CheckDisks(const MinioDisks& disks, const PlannedStore& planned);

@@ -117,7 +117,6 @@ absl::StatusOr<SkippedData> ListSkippedData(const MinioDisks& disks, const Repor
 
 absl::StatusOr<DiskSurvey> SurveyAsVersion1(MinioDisks disks, const client::Cancellation& cancel) {
   disks.kms_secret_key.clear();
-  disks.vault = nullptr;
   disks.skips_locked = true;
   ASSIGN_OR_RETURN(DiskSurvey survey, SurveyDisks(disks, cancel));
   ASSIGN_OR_RETURN(const minio::Deployment deployment,

@@ -211,6 +211,12 @@ std::vector<absl::Status> Keys::CheckServers() {
   return problems;
 }
 
+absl::Status Keys::CheckTokens() {
+  for (const auto& server : AllServers().value_or(Servers()))
+    RETURN_IF_ERROR(server->transit.CheckToken());
+  return absl::OkStatus();
+}
+
 std::vector<absl::Status> Keys::Refresh(const std::vector<StoredKey>& stored) {
   std::vector<absl::Status> problems;
   std::set<std::string> labels;

@@ -91,6 +91,8 @@ class Keys final : public crypto::KeyService {
 
   // For the background job; both return their problems. The first also renews the tokens.
   std::vector<absl::Status> CheckServers();
+  // As Transit::CheckToken, after CheckServers.
+  absl::Status CheckTokens();
   // Opens those keys whose lease is due, and forgets all that are not in `stored`.
   std::vector<absl::Status> Refresh(const std::vector<StoredKey>& stored);
   absl::Duration CheckInterval() const;

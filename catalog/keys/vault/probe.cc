@@ -51,6 +51,9 @@ absl::StatusOr<std::vector<std::string>> Probe(const Settings& settings,
     verified.push_back(absl::StrCat("the transit key '", key, "' ",
                                     settings.decrypt_only ? "exists" : "encrypts and decrypts"));
   }
+  transit.RenewIfDue();
+  if (const absl::Status token = transit.CheckToken(); !token.ok())
+    verified.push_back(absl::StrCat("warning: ", token.message()));
   return verified;
 }
 
@@ -116,7 +119,7 @@ JobResult Refresher::Run() {
   add(keys.CheckServers());
   const auto stored = ring_.KeysInVault(&stop_);
   if (stored.ok()) add(keys.Refresh(*stored));
-  JobResult result(absl::OkStatus(), keys.CheckInterval());
+  JobResult result(keys.CheckTokens(), keys.CheckInterval());
   // An outage of the cluster says nothing about Vault.
   result.skipped = stop_.cancelled() || (!stored.ok() && problems.empty());
   if (!problems.empty()) {

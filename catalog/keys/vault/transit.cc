@@ -18,6 +18,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
 #include "catalog/keys/vault/settings.h"
@@ -196,6 +197,7 @@ class Session {
   // A GET if `fields` is absent. The result's status is never 403.
   absl::StatusOr<Reply> Call(const std::string& path, const std::optional<Fields>& fields);
   void RenewIfDue();
+  absl::Status CheckToken();
   // With the entry's name before `text`.
   absl::Status Error(absl::StatusCode code, absl::string_view text) const;
 
@@ -204,6 +206,7 @@ class Session {
     std::string value;
     SteadyTime obtained;
     SteadyTime renew_at;
+    bool ends = false;  // however often it is renewed, and nothing replaces it
   };
   // The last login, if it failed. The same secret is not tried again before `retry_at`.
   struct Refusal {
@@ -232,6 +235,37 @@ constexpr absl::Duration kLoginPauseMax = absl::Minutes(1);
 constexpr absl::Duration kUnrenewablePause = absl::Minutes(5);
 // Vault locks a role for all of its users after five invalid secrets that are under 15 minutes apart.
 constexpr absl::Duration kInvalidSecretPause = absl::Minutes(16);
+
+// All nodes try again at the same times of the day, so that Vault forgets their failures in between.
+absl::Duration PauseAfterInvalidSecret() {
+  const absl::Duration now = RealClock().WallNow() - absl::UnixEpoch();
+  return absl::Ceil(now + kInvalidSecretPause, absl::Minutes(20)) - now;
+}
+
+// The logins of one process share what they have learned of invalid secrets. Thread-safe.
+class InvalidSecrets {
+ public:
+  static InvalidSecrets& OfProcess() {
+    static auto* const secrets = new InvalidSecrets();
+    return *secrets;
+  }
+
+  absl::Status Check(const std::string& login, SteadyTime now) {
+    const absl::MutexLock lock(&mu_);
+    std::erase_if(refusals_, [now](const auto& entry) { return entry.second.first <= now; });
+    const auto found = refusals_.find(login);
+    return found == refusals_.end() ? absl::OkStatus() : found->second.second;
+  }
+
+  void Add(const std::string& login, SteadyTime until, const absl::Status& refusal) {
+    const absl::MutexLock lock(&mu_);
+    refusals_[login] = {until, refusal};
+  }
+
+ private:
+  absl::Mutex mu_;
+  std::map<std::string, std::pair<SteadyTime, absl::Status>> refusals_ ABSL_GUARDED_BY(mu_);
+};
 
 SteadyTime RenewalTime(const Reply& reply, SteadyTime now) {
   return now + (reply.lease > absl::ZeroDuration() ? reply.lease / 3 : kUnrenewablePause);
@@ -274,8 +308,23 @@ void Session::RenewIfDue() {
     token = token_.value;
   }
   const absl::StatusOr<Reply> reply = Send("auth/token/renew-self", token, Fields());
+  Fields self;
+  if (reply.ok() && settings_.login == Settings::Login::kToken && settings_.secret_file.empty()) {
+    self = Send("auth/token/lookup-self", token, std::nullopt).value_or(Reply()).data;
+  }
   const absl::MutexLock lock(&mu_);
-  if (reply.ok() && token_.value == token) token_.renew_at = RenewalTime(*reply, now);
+  if (!reply.ok() || token_.value != token) return;
+  token_.renew_at = RenewalTime(*reply, now);
+  token_.ends = self.contains("expire_time") && !self.contains("period");
+}
+
+absl::Status Session::CheckToken() {
+  const absl::MutexLock lock(&mu_);
+  return token_.ends ? Error(absl::StatusCode::kFailedPrecondition,
+                             "the token is not periodic, so Vault will end it; replace it with one "
+                             "from 'vault token "
+                             "create -period=24h'")
+                     : absl::OkStatus();
 }
 
 absl::StatusOr<Reply> Session::Send(const std::string& path, const std::string& token,
@@ -326,6 +375,10 @@ absl::StatusOr<Session::Token> Session::LogIn() {
     if (!refusal_.status.ok() && now < refusal_.retry_at) return refusal_.status;
   }
   const bool approle = settings_.login == Settings::Login::kAppRole;
+  const std::string login = absl::StrJoin(
+      {settings_.endpoint, settings_.vault_namespace, settings_.auth_mount, settings_.role, secret},
+      "\n");
+  RETURN_IF_ERROR(InvalidSecrets::OfProcess().Check(login, now));
   Fields fields;
   fields[approle ? "role_id" : "role"] = settings_.role;
   fields[approle ? "secret_id" : "jwt"] = secret;
@@ -339,12 +392,15 @@ absl::StatusOr<Session::Token> Session::LogIn() {
   }
   refusal_.secret = secret;
   refusal_.pause = std::clamp(2 * refusal_.pause, absl::Seconds(1), kLoginPauseMax);
-  refusal_.retry_at = now + (approle && reply.status == 400 ? kInvalidSecretPause : refusal_.pause);
+  refusal_.retry_at = now + refusal_.pause;
   refusal_.status = Error(
       absl::StatusCode::kPermissionDenied,
       absl::StrCat("Vault refuses the login (", reply.error, "); check ",
                    approle ? "approle_id, approle_secret" : "kubernetes_role", " and auth_mount"));
   if (approle) refusal_.status.SetPayload(kAppRolePayload, absl::Cord());
+  if (approle && reply.status == 400) {
+    InvalidSecrets::OfProcess().Add(login, now + PauseAfterInvalidSecret(), refusal_.status);
+  }
   return refusal_.status;
 }
 
@@ -392,6 +448,8 @@ Transit::~Transit() = default;
 
 const Settings& Transit::settings() const { return session_->settings(); }
 void Transit::RenewIfDue() { session_->RenewIfDue(); }
+
+absl::Status Transit::CheckToken() { return session_->CheckToken(); }
 
 absl::Status Transit::CheckKey(const std::string& key) {
   ASSIGN_OR_RETURN(Reply reply, CallEngine(*session_, "keys", key, std::nullopt));
@@ -485,6 +543,8 @@ absl::StatusOr<Reply> ParseReply(int status, const std::string& body,
   if (reply.ok()) {
     for (const auto& item : json["data"].items()) {
       if (item.value().is_string()) reply.data[item.key()] = item.value().get<std::string>();
+      if (item.value().is_number() && item.value() != 0)
+        reply.data[item.key()] = item.value().dump();
     }
     ReadAuth(json["auth"], reply);
     return reply;

@@ -35,6 +35,8 @@ class Transit {
 
   const Settings& settings() const;
 
+  // FAILED_PRECONDITION if the last renewal has shown that the token will end. Does not block.
+  absl::Status CheckToken();
   // Whether the key exists and has a suitable type.
   absl::Status CheckKey(const std::string& key);
   // Returns "vault:vN:BASE64", after verifying that it opens with `label`, and only with that. It never
@@ -60,7 +62,7 @@ using Fields = std::map<std::string, std::string>;
 // A definite response: success, or the status 400, 403, 404 or 405.
 struct Reply {
   int status = 0;
-  Fields data;        // the strings of "data"
+  Fields data;        // the strings of "data", and its numbers except 0
   std::string token;  // of a login or renewal
   absl::Duration lease;
   std::string error;  // one short printable line

@@ -50,7 +50,7 @@ absl::StatusOr<KeyContext> StoredContext(const Record& record) {
 }
 
 absl::StatusOr<std::string> OpenObjectKey(const Record& record, bool is_kms, absl::string_view path,
-                                          const MasterKeys& master_keys) {
+                                          const std::string& master_key) {
   if (!EncryptionField(record, "sealed-key").empty())
     return absl::UnimplementedError("it is encrypted with a customer's key (SSE-C)");
   if (EncryptionField(record, "seal-algorithm") != kSealAlgorithm)
@@ -58,7 +58,7 @@ absl::StatusOr<std::string> OpenObjectKey(const Record& record, bool is_kms, abs
   ASSIGN_OR_RETURN(KeyContext context, is_kms ? StoredContext(record) : KeyContext());
   context.emplace(path.substr(0, path.find('/')), path);
   ASSIGN_OR_RETURN(const std::string data_key,
-                   OpenDataKey(master_keys, EncryptionField(record, "s3-kms-key-id"),
+                   OpenDataKey(master_key, EncryptionField(record, "s3-kms-key-id"),
                                FromBase64(EncryptionField(record, "s3-kms-sealed-key")), context));
   const std::string purpose = absl::StrCat(FromBase64(EncryptionField(record, "iv")),
                                            is_kms ? "SSE-KMS" : "SSE-S3", kSealAlgorithm, path);
@@ -70,15 +70,15 @@ absl::StatusOr<std::string> OpenObjectKey(const Record& record, bool is_kms, abs
 }
 
 absl::Status DescribeEncrypted(const Record& record, absl::string_view path,
-                               const MasterKeys& master_keys, Content& content) {
+                               const std::string& master_key, Content& content) {
   const bool is_kms = !EncryptionField(record, "kms-sealed-key").empty();
   absl::string_view context = EncryptionField(record, "context");
-  absl::StatusOr<std::string> key = OpenObjectKey(record, is_kms, path, master_keys);
+  absl::StatusOr<std::string> key = OpenObjectKey(record, is_kms, path, master_key);
   if (absl::IsUnimplemented(key.status()) && !context.empty()) {
     // A copy that was encrypted without a context still records that of its source.
     Record corrected = record;
     corrected.system.erase("server-side-encryption-context");
-    key = OpenObjectKey(corrected, is_kms, path, master_keys);
+    key = OpenObjectKey(corrected, is_kms, path, master_key);
     context = "";
   }
   ASSIGN_OR_RETURN(content.key, std::move(key));
@@ -193,7 +193,7 @@ class ContentStream {
 }  // namespace
 
 absl::StatusOr<Content> DescribeContent(const Record& record, absl::string_view path,
-                                        const MasterKeys& master_keys) {
+                                        const std::string& master_key) {
   Content content;
   if (!record.has_bytes()) return content;
   content.etag = std::string(ValueOf(record.user, "etag"));
@@ -202,7 +202,7 @@ absl::StatusOr<Content> DescribeContent(const Record& record, absl::string_view 
   if (content.is_compressed && method != "klauspost/compress/s2" && method != "golang/snappy/LZ77")
     return absl::UnimplementedError("it is compressed in a format that this release does not know");
   if (IsEncryptedRecord(record)) {
-    RETURN_IF_ERROR(DescribeEncrypted(record, absl::StripSuffix(path, "/"), master_keys, content));
+    RETURN_IF_ERROR(DescribeEncrypted(record, absl::StripSuffix(path, "/"), master_key, content));
   } else {
     content.headers = ChecksumHeaders(record);
   }

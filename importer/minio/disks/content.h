@@ -26,10 +26,10 @@ struct Content {
 };
 
 // `path` is BUCKET/KEY. Reads no shards. Pure.
-//   UNIMPLEMENTED   `master_keys` do not open it, or it has a customer's key or an unknown format
+//   UNIMPLEMENTED   `master_key` do not open it, or it has a customer's key or an unknown format
 //   DATA_LOSS
 absl::StatusOr<Content> DescribeContent(const Record& record, absl::string_view path,
-                                        const MasterKeys& master_keys);
+                                        const std::string& master_key);
 
 // A range within the content. Each part is decoded from its start, and its size is checked by the read
 // that follows its last bytes. The arguments outlive the result. Errors: as VersionReader::Read.

@@ -27,7 +27,6 @@ constexpr size_t kWrappedKeyBytes = 48;  // with its tag
 constexpr size_t kWrappingIvBytes = 16;
 constexpr size_t kSealedPrefixBytes = 5;
 constexpr size_t kShownKeyIdBytesMax = 80;
-constexpr char kVaultFailureCode[] = "MinioVaultFailure";
 
 std::string QuotedInContext(absl::string_view text) {
   constexpr absl::string_view kSpecial = "\"\\\n\r\t";
@@ -143,49 +142,15 @@ std::string UnwrapDataKey(const std::string& master, std::string wrapped,
   return opened ? plain : "";
 }
 
-// Earlier releases escaped nothing.
-std::string UnescapedContextText(const KeyContext& context) {
-  std::string members;
-  for (const auto& [name, value] : context)
-    absl::StrAppend(&members, members.empty() ? "\"" : ",\"", name, "\":\"", value, "\"");
-  return absl::StrCat("{", members, "}");
-}
-
-absl::StatusOr<std::string> OpenWithVault(const MasterKeys::Vault& vault, const std::string& key_id,
-                                          const std::string& sealed, const KeyContext& context) {
-  std::string why = " are not set";
-  if (vault != nullptr) {
-    const std::string unescaped = UnescapedContextText(context);
-    absl::StatusOr<std::string> key = vault(key_id, unescaped, sealed);
-    if (absl::IsFailedPrecondition(key.status()) && ContextText(context) != unescaped)
-      key = vault(key_id, ContextText(context), sealed);
-    if (key.ok()) return key;
-    if (!absl::IsFailedPrecondition(key.status())) {
-      const std::string text = absl::StrCat("MinIO's objects need Vault: ", key.status().message());
-      return WithErrorCode(absl::Status(key.status().code(), text), kVaultFailureCode);
-    }
-    why = absl::StrCat(" do not open it (", key.status().message(), ")");
-  }
-  const std::string text = absl::StrCat("it is encrypted with Vault's key '",
-                                        PrintableText(key_id.substr(0, kShownKeyIdBytesMax)),
-                                        "', and the variables MINIO_KMS_VAULT_*", why);
-  return WithErrorCode(absl::UnimplementedError(text), kNeedsVaultCode);
-}
-
 }  // namespace
-
-bool IsVaultFailure(const absl::Status& status) { return ErrorCodeOf(status) == kVaultFailureCode; }
 
 std::string FromBase64(absl::string_view text) {
   std::string bytes;
   return absl::Base64Unescape(text, &bytes) ? bytes : "";
 }
 
-absl::StatusOr<std::string> OpenDataKey(const MasterKeys& keys, absl::string_view key_id,
+absl::StatusOr<std::string> OpenDataKey(const std::string& kms_secret_key, absl::string_view key_id,
                                         const std::string& sealed, const KeyContext& context) {
-  if (absl::StartsWith(sealed, "vault:v"))
-    return OpenWithVault(keys.vault, std::string(key_id), sealed, context);
-  const std::string& kms_secret_key = keys.secret_key;
   const std::string master = FromBase64(kms_secret_key.substr(kms_secret_key.find(':') + 1));
   // The name counts too, because copies under SSE-KMS are written with it.
   if (key_id.empty() || absl::StartsWith(kms_secret_key, absl::StrCat(key_id, ":"))) {

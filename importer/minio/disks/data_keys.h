@@ -16,29 +16,13 @@ namespace ballast::s3::importer::minio {
 
 // The keys that MinIO's master key wraps (importer/minio/FORMATS.md#encryption).
 
-// The ErrorCodeOf a data key that MinIO's master key, or its Vault, is needed for and does not open.
+// The ErrorCodeOf a data key that MinIO's master key is needed for and does not open.
 inline constexpr char kNeedsMasterKeyCode[] = "NeedsMinioMasterKey";
-inline constexpr char kNeedsVaultCode[] = "NeedsMinioVault";
-
-struct MasterKeys {
-  // Takes the key's name, the context and the ciphertext. FAILED_PRECONDITION: it does not open.
-  using Vault = std::function<absl::StatusOr<std::string>(const std::string&, const std::string&,
-                                                          const std::string&)>;
-
-  MasterKeys(std::string text) : secret_key(std::move(text)) {}
-  MasterKeys(const char* text) : secret_key(text) {}
-
-  std::string secret_key;  // NAME:BASE64, or empty
-  Vault vault;             // may be null
-};
-
-// Whether Vault could not be asked, which says nothing about the object.
-bool IsVaultFailure(const absl::Status& status);
 
 using KeyContext = std::map<std::string, std::string>;
 
-// UNIMPLEMENTED, naming `key_id`, if no key opens `sealed`; or see IsVaultFailure.
-absl::StatusOr<std::string> OpenDataKey(const MasterKeys& keys, absl::string_view key_id,
+// UNIMPLEMENTED, naming `key_id`, if no key opens `sealed`. `kms_secret_key` is NAME:BASE64, or empty.
+absl::StatusOr<std::string> OpenDataKey(const std::string& kms_secret_key, absl::string_view key_id,
                                         const std::string& sealed, const KeyContext& context);
 
 // The header of a file for which IsSealedByKeyService holds.

@@ -127,6 +127,11 @@ void PrintCheck(std::ostream& out, const Options& options, const DiskCheck& chec
   PrintSection(out, "Not carried over, or changed",
                {survey.notes, check.settings.not_carried, options.notes,
                 Lines{"incomplete uploads and temporary sessions, if there are any"}});
+  Lines differences;
+  for (const auto& [row, example] : check.differences)
+    differences.push_back(absl::StrCat(row, ", as for ", example));
+  PrintSection(out, "Rows of the manual's \"Differences from MinIO\" that concern this data",
+               {differences});
   const BucketLayout& layout = check.layout;
   PrintSection(
       out, "Space",

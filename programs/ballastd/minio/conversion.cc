@@ -154,9 +154,6 @@ absl::Status MinioConversion::Prepare(bool peers, bool joins) {
     return absl::OkStatus();
   for (const std::string& disk : source_.paths) RETURN_IF_ERROR(CheckMayNestStore(disk));
   if (flags_.mode == "ignore" || joins) return absl::OkStatus();
-  // On several machines, the sealing key is stored before the survey.
-  if (!flags_.hosts.empty() && flags_.vault.variables.contains("MINIO_KMS_VAULT_ENDPOINT"))
-    RETURN_IF_ERROR(CheckWrappingForMinioVault());
   if (!flags_.hosts.empty()) return TakeOverFromMinio();
   if (!peers) return Survey();
   return absl::FailedPreconditionError(absl::StrCat(
@@ -383,7 +380,6 @@ absl::Status MinioConversion::Survey() {
   };
   auto survey = s3::importer::SurveyDisks(source_, cancel_, progress);
   RETURN_IF_ERROR(Explain(survey.status()));
-  if (source_.vault->has_opened_a_key()) RETURN_IF_ERROR(CheckWrappingForMinioVault());
   RETURN_IF_ERROR(s3::importer::CheckNothingEnds(source_, flags_.variables));
   LogEach("ballastd.conversion_note", survey->notes);
   LogEach("ballastd.not_convertible", survey->unconvertible);
@@ -573,11 +569,6 @@ s3::importer::MinioDisks ConversionFlags::Source() const {
   source.skips_locked = skip_unconvertible;
   source.root_access = true;  // RestrictRoot disables the keys, in a way that can be undone
   source.is_live = prepares() || mode == "check";
-  const s3::importer::MinioVault::Retry wait = [](absl::FunctionRef<absl::Status()> attempt) {
-    return RetryFor(absl::InfiniteDuration(), attempt);
-  };
-  source.vault =
-      std::make_shared<s3::importer::MinioVault>(vault, mode == "check" ? nullptr : wait);
   return source;
 }
 

@@ -232,13 +232,6 @@ absl::Status PrepareKeyWrapping(FileSystem& fs, const s3::EndpointOptions& s3, O
   return absl::OkStatus();
 }
 
-absl::Status CheckWrappingForMinioVault() {
-  if (security::IsWrapping() || security::IsWrappingChosen()) return absl::OkStatus();
-  return InvalidArgument(
-      "Vault protects MinIO's objects, but this store's sealing key would be on its disks in "
-      "clear; start with --sealing-key-wrap vault, or accept that with --sealing-key-wrap none");
-}
-
 absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& directories,
                                bool is_checked, std::vector<std::string>& notes) {
   ASSIGN_OR_RETURN(StartRecord record,

@@ -27,9 +27,6 @@ absl::Status ValidateKeyWrapping(const Options& options);
 // and passes the liveness check of `s3`. CANCELLED: a stop signal is pending.
 absl::Status PrepareKeyWrapping(FileSystem& fs, const s3::EndpointOptions& s3, Options& options);
 
-// INVALID_ARGUMENT if converting objects that Vault protects would weaken them without consent.
-absl::Status CheckWrappingForMinioVault();
-
 // Records how this node stores its keys. First it wraps them with MINIO_KMS_SECRET_KEY if the record
 // names that key, as after a restore, or if `is_checked`: the key has opened MinIO's data.
 absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& directories,

@@ -319,8 +319,7 @@ absl::Status ImportFromDisks(client::Command& command, const ImportArguments& ar
   Report survey(/*dry_run=*/true);
   RETURN_IF_ERROR(import.Survey(survey).status());
   const MinioDisks& disks = arguments.disks;
-  if ((!disks.kms_secret_key.empty() || disks.vault->has_opened_a_key()) &&
-      !arguments.allow_key_on_disks)
+  if (!disks.kms_secret_key.empty() && !arguments.allow_key_on_disks)
     RETURN_IF_ERROR(CheckDestinationKey(AdminOf(command), import.copies_identities));
   if (!command.options.quiet) {
     for (const std::string& line : survey.FailureLines()) client::Note("cannot convert " + line);
@@ -373,7 +372,6 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
 absl::Status RunImport(client::Command& command, ImportArguments arguments) {
   if (arguments.from_disks) {
     ASSIGN_OR_RETURN(arguments.disks.kms_secret_key, KmsSecretKeyOfEnvironment());
-    arguments.disks.vault = std::make_shared<MinioVault>(keys::VaultAccess::OfEnvironment());
     arguments.disks.skips_locked = arguments.options.skip_damaged;
   }
   if (arguments.from_disks && arguments.options.dry_run) {

@@ -74,25 +74,8 @@ TEST(DataKeyTest, OpensTheOlderFormOnlyInItsContext) {
   EXPECT_FALSE(OpenDataKey(master, "name", sealed, KeyContext{{"b", "b/other"}}).ok());
 }
 
-TEST(DataKeyTest, VaultGetsBothFormsOfTheContext) {
-  for (const char* wanted : {R"({"b":"b/a&c"})", "{\"b\":\"b/a\\u0026c\"}"}) {
-    MasterKeys keys("");
-    keys.vault = [wanted](const std::string& name, const std::string& context,
-                          const std::string& /*sealed*/) -> absl::StatusOr<std::string> {
-      if (context == wanted) return name;
-      return absl::FailedPreconditionError("no");
-    };
-    EXPECT_EQ(OpenDataKey(keys, "k", "vault:v1:x", KeyContext{{"b", "b/a&c"}}).value_or(""), "k");
-    EXPECT_TRUE(absl::IsUnimplemented(OpenDataKey(keys, "k", "vault:v1:x", {}).status()));
-  }
-}
-
-TEST(DataKeyTest, TheErrorSaysWhichKeyIsMissingOrThatVaultFailed) {
-  MasterKeys keys("");
-  EXPECT_EQ(ErrorCodeOf(OpenDataKey(keys, "k", "sealed", {}).status()), kNeedsMasterKeyCode);
-  EXPECT_EQ(ErrorCodeOf(OpenDataKey(keys, "k", "vault:v1:x", {}).status()), kNeedsVaultCode);
-  keys.vault = [](const auto&...) { return absl::UnavailableError("sealed"); };
-  EXPECT_TRUE(IsVaultFailure(OpenDataKey(keys, "k", "vault:v1:x", {}).status()));
+TEST(DataKeyTest, TheErrorSaysThatTheKeyIsMissing) {
+  EXPECT_EQ(ErrorCodeOf(OpenDataKey("", "k", "sealed", {}).status()), kNeedsMasterKeyCode);
 }
 
 TEST(ContentTest, ReadsRangesAndNoticesAWrongSizeOrChecksum) {
