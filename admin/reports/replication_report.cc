@@ -261,9 +261,11 @@ std::string CheckText(const api::CopyCheck& check) {
                         client::Quantity(check.keys(), "key", "keys"), " compared, ",
                         FormatBytes(check.read_bytes()), " read");
   }
-  for (const std::string& part : {DifferingText(check), RepairedText(check), ExpiredText(check),
-                                  KeysText(check.unread_keys(), "could not be read"),
-                                  KeysText(check.running_keys(), "compared in the running pass")}) {
+  for (const std::string& part :
+       {DifferingText(check), RepairedText(check), ExpiredText(check),
+        KeysText(check.unread_keys(),
+                 "could not be read (if archived, thaw them before a restore)"),
+        KeysText(check.running_keys(), "compared in the running pass")}) {
     if (!part.empty()) absl::StrAppend(&text, "; ", part);
   }
   if (!check.error().empty()) absl::StrAppend(&text, "; the last attempt failed: ", check.error());
