@@ -15,7 +15,7 @@ ballast_library(catalog_logic
     policy/actions.cc policy/clients.cc policy/condition.cc policy/context.cc policy/evaluator.cc
     policy/grants.cc policy/pattern.cc policy/policy.cc
     protocol/request.cc protocol/response.cc protocol/s3_error.cc protocol/target.cc protocol/uri_coding.cc
-    protocol/version_ids.cc protocol/xml.cc
+    protocol/media_types.cc protocol/version_ids.cc protocol/xml.cc
     records/decoded_records.cc records/envelope.cc records/migrations.cc records/records.cc
     records/sealing_keys.cc records/storage.cc records/write_fence.cc
   DEPS client_logic OpenSSL::Crypto pugixml::pugixml ZLIB::ZLIB)

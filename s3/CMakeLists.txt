@@ -5,6 +5,7 @@ ballast_library(s3_logic
   SOURCES
     admission/rate_limiter.cc
     admission/core/lane.cc
+    api/dialect.cc
     auth/authenticator.cc auth/login_limiter.cc auth/post_policy.cc auth/sessions.cc auth/signature_v4.cc
     body/checksum.cc body/crc64.cc body/form_upload.cc body/md5.cc body/payload.cc
     http/connection.cc http/connection_limits.cc http/drain.cc http/forwarded.cc http/message_body.cc

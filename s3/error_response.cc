@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/error_response.h"
 
+#include <ranges>
 #include <vector>
 
 #include "absl/algorithm/container.h"
@@ -21,6 +22,53 @@
 #include "s3/http/forwarded.h"
 
 namespace ballast::s3 {
+
+namespace {
+
+// An element that repeats a header or a query parameter.
+struct RepeatedParameter {
+  absl::string_view code;
+  const char* element;
+  absl::string_view parameter;
+};
+
+constexpr RepeatedParameter kRepeatedParameters[] = {
+    {"EntityTooLarge", "ProposedSize", "content-length"},
+    {"InvalidDigest", "Content-MD5", "content-md5"},
+    {"InvalidPart", "UploadId", "uploadId"},
+    {"InvalidPartNumber", "PartNumberRequested", "partNumber"},
+    {"InvalidPartOrder", "UploadId", "uploadId"},
+    {"InvalidRange", "RangeRequested", "range"},
+    {"InvalidRange", "RangeRequested", "x-amz-copy-source-range"},
+    {"InvalidStorageClass", "StorageClassRequested", "x-amz-storage-class"},
+    {"NoSuchUpload", "UploadId", "uploadId"},
+    {"NoSuchVersion", "VersionId", "versionId"},
+};
+
+}  // namespace
+
+absl::Status WithRequestElements(absl::Status error, const Request& request, const ObjectName& name,
+                                 const Query& query, absl::string_view region) {
+  const std::string code = ErrorOf(error).name;
+  const auto own = ElementsOf(error);
+  const auto add = [&](absl::string_view element, absl::string_view text) {
+    if (!text.empty() && !std::ranges::contains(own | std::views::keys, element)) {
+      error = WithElement(std::move(error), element, text);
+    }
+  };
+  add("BucketName", name.bucket);
+  add("Key", name.key);
+  add("Region", region);
+  for (const RepeatedParameter& row : kRepeatedParameters) {
+    if (row.code == code)
+      add(row.element, request.Find(row.parameter).value_or(query.Get(row.parameter)));
+  }
+  if (code == kMethodNotAllowed.name) {
+    add("Method", request.method);
+    add("ResourceType", !name.key.empty() ? "OBJECT" : name.bucket.empty() ? "SERVICE" : "BUCKET");
+  }
+  return error;
+}
 
 void SendError(const Request& request, const absl::Status& status, const std::string& request_id,
                ErrorFormat format, Response& response) {
@@ -62,10 +110,17 @@ void SendError(const Request& request, const absl::Status& status, const std::st
   const pugi::xml_node root = document.append_child("Error");
   AddText(root, "Code", error.name);
   AddText(root, "Message", message);
-  for (const auto& [name, text] : ElementsOf(shown))
-    AddText(root, name.c_str(), PrintableText(text));
-  AddText(root, "Resource", PrintableText(path));
-  AddText(root, "RequestId", request_id);
+  const auto add = [&root](const std::string& name, const std::string& text) {
+    const auto is_invalid = [](char c) { return absl::ascii_iscntrl(c) && c != '\t' && c != '\n'; };
+    const bool is_valid = IsValidUtf8(text) && absl::c_none_of(text, is_invalid);
+    AddText(root, name.c_str(), is_valid ? text : PrintableText(text));
+  };
+  auto elements = ElementsOf(shown);
+  absl::c_sort(elements);
+  for (const auto& [name, text] : elements) add(name, text);
+  add("Resource", UriDecode(path, Plus::kIsSpace).value_or(std::string(path)));
+  add("RequestId", request_id);
+  add("HostId", request_id);
   response.Send(error.http_status, ToText(document)).IgnoreError();
 }
 

@@ -26,6 +26,10 @@ enum class ErrorFormat { kS3, kSts, kWebsite };
 void SendError(const Request& request, const absl::Status& status, const std::string& request_id,
                ErrorFormat format, Response& response);
 
+// `error` with the elements that Amazon's and MinIO's documents take from the request, unless it has them.
+absl::Status WithRequestElements(absl::Status error, const Request& request, const ObjectName& name,
+                                 const Query& query, absl::string_view region);
+
 // Requests for the pages of static websites (docs/s3/websites.md).
 
 // The bucket is named by BUCKET.DOMAIN for a website domain, or else by the whole host name. InvalidURI.

@@ -239,6 +239,13 @@ HealthChecks::~HealthChecks() = default;
 absl::Status HealthChecks::Respond(HealthRoute route, const Query& query, Response& response) {
   response.AddHeader("Cache-Control", "no-store");
   response.AddHeader("Content-Type", "text/plain");
+  response.AddHeader("Vary", "Origin");
+  if (route == HealthRoute::kWrite || route == HealthRoute::kRead) {
+    response.AddHeader("X-Minio-Storage-Class-Defaults", "false");
+    const absl::MutexLock lock(&mu_);
+    response.AddHeader(route == HealthRoute::kRead ? "X-Minio-Read-Quorum" : "X-Minio-Write-Quorum",
+                       absl::StrCat(route == HealthRoute::kRead ? 1 : last_.min_replicas));
+  }
   if (route == HealthRoute::kLive) {
     return response.Send(200);
   }
@@ -256,6 +263,7 @@ absl::Status HealthChecks::Respond(HealthRoute route, const Query& query, Respon
   }
   const Observation seen = Recent();
   if (route == HealthRoute::kWrite) {
+    response.RemoveHeader("X-Minio-Write-Quorum");
     response.AddHeader("X-Minio-Write-Quorum", absl::StrCat(seen.min_replicas));
   }
   const absl::string_view problem = Problem(route, seen);

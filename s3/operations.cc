@@ -94,6 +94,8 @@ std::vector<Operation> BuiltOperations() {
       {"DeleteObjects", "POST", kBucket, "delete", "s3:DeleteObject", DeleteObjects,
        {&kBypassGovernance, &kForceDelete}, kDocument},
       {"GetObjectAttributes", "GET", kObject, "attributes", "s3:GetObject", GetObjectAttributes, attributes},
+      {"ListObjectAnnotations", "GET", kObject, "annotation", "s3:GetObject", ListAnnotations,
+       {&kAnyVersionId, &kAnnotationName}},
       {"GetObjectAcl", "GET", kObject, "acl", "s3:GetObjectAcl", GetObjectAcl, version},
       {"PutObjectAcl", "PUT", kObject, "acl", "s3:PutObjectAcl", PutObjectAcl, version + acl, kDocument},
       {"PutReplicaAccess", "PUT", kObject, kReplicaAccessSubresource, "s3:ReplicateObject", PutReplicaAccess,
@@ -137,8 +139,9 @@ std::vector<Operation> BuiltOperations() {
        list + Parameters{&kMaxUploads, &kKeyMarker, &kUploadMarker}},
 
       {"CreateBucket", "PUT", kBucket, "", "s3:CreateBucket", CreateBucket,
-       acl + Parameters{&kOwnership, &kBucketNamespace, &kBucketLock, &kForkSource, &kForkSnapshot}, kDocument},
-      {"DeleteBucket", "DELETE", kBucket, "", "s3:DeleteBucket", DeleteBucket},
+       acl + Parameters{&kOwnership, &kBucketNamespace, &kBucketLock, &kForkSource, &kForkSnapshot, &kFromMinio},
+       kDocument},
+      {"DeleteBucket", "DELETE", kBucket, "", "s3:DeleteBucket", DeleteBucket, {&kForceDelete}},
       {"HeadBucket", "HEAD", kBucket, "", "s3:ListBucket", HeadBucket},
       {"GetBucketLocation", "GET", kBucket, "location", "s3:GetBucketLocation", GetBucketLocation},
       {"GetBucketAcl", "GET", kBucket, "acl", "s3:GetBucketAcl", GetBucketAcl},
@@ -227,7 +230,7 @@ constexpr Unbuilt kUnbuilt[] = {
     {Resource::kBucket, "GET POST DELETE", "metadataConfiguration metadataTable"},
     {Resource::kBucket, "GET PUT", "abac"},
     {Resource::kBucket, "GET", "session"},
-    {Resource::kObject, "GET PUT DELETE", "annotation"},
+    {Resource::kObject, "PUT DELETE", "annotation"},
     {Resource::kObject, "GET", "torrent"},
     {Resource::kObject, "PUT", "encryption renameObject"},
     {Resource::kObject, "POST", "restore select"},
@@ -356,9 +359,10 @@ absl::StatusOr<const Operation*> Route(const Request& request, const ObjectName&
     }
   }
   if (plain != nullptr) return plain;
-  return MakeError(kMethodNotAllowed,
-                   absl::StrCat(request.method, " is not allowed on this resource",
-                                subresource.empty() ? "" : " with ?", subresource));
+  return WithCause(
+      MakeError(kMethodNotAllowed, absl::StrCat(request.method, " is not allowed on this resource",
+                                                subresource.empty() ? "" : " with ?", subresource)),
+      "no operation");
 }
 
 }  // namespace ballast::s3

@@ -52,7 +52,7 @@ namespace ballast::s3 {
 
 // What the router has learned of one request.
 struct Router::Exchange {
-  const Request& request;
+  Request request;
   Response& response;
   const absl::Time begun;
   const Caller* const console_caller;  // null unless the console sent the request
@@ -63,6 +63,10 @@ struct Router::Exchange {
   Query query = {};
   ErrorFormat format = ErrorFormat::kS3;
   std::string detail = "";  // for the logs
+  bool of_application =
+      false;  // it comes from a client of S3 that is not one of Ballast's programs
+  const Dialect* dialect = &Dialect::Amazon();
+  std::vector<HeaderField> signed_headers = {};  // those of `request`, if others were dropped
   // Set by Admit.
   std::string access_key_id = "";
   iam::Principal principal = {};
@@ -78,7 +82,9 @@ constexpr size_t kDiscardedBytesMax = KiB(64);
 
 absl::Status CheckObjectName(const ObjectName& name) {
   if (name.key.empty()) return absl::OkStatus();
-  if (name.bucket.empty()) return MakeError(kInvalidBucketName, "the path has no bucket name");
+  if (name.bucket.empty()) {
+    return WithCause(MakeError(kInvalidBucketName, "the path has no bucket name"), "no bucket");
+  }
   if (!IsValidUtf8(name.key) || absl::StrContains(name.key, '\0')) {
     return MakeError(kInvalidArgument, "a key must be valid UTF-8 without NUL");
   }
@@ -170,6 +176,14 @@ bool IsAdminRequest(const Request& request) {
            absl::StrContains(request.Get("user-agent"), "madmin-go")));
 }
 
+// Imports and replication must store each key as it is.
+bool IsOfApplication(const Request& request) {
+  return request.Get("user-agent") != "ballast" &&
+         absl::c_none_of(request.headers, [](const HeaderField& header) {
+           return absl::StartsWith(header.name, "x-amz-ballast-");
+         });
+}
+
 std::string OriginOf(const Request& request) {
   const bool tls = request.over_tls || request.Get("x-forwarded-proto") == "https";
   return absl::StrCat(tls ? "https://" : "http://", PrintableText(request.Get("host")));
@@ -197,6 +211,9 @@ void Router::Handle(const Request& request, Response& response) {
   const bool of_metrics = IsMetricsRequest(request);
   if ((of_metrics || IsAdminRequest(request)) && !of_website &&
       BucketOfHost(host, options_.domains).empty()) {
+    response.AddHeader("x-amz-id-2", NextRequestId());
+    if (ReplacesMinio()) AddHeadersOfMinio(response);
+    response.AddHeader("Vary", "Origin");
     const Handler* const admin = of_metrics ? metrics_ : admin_;
     return admin != nullptr ? HandleDocument(request, response, *admin)
                             : response.Send(kServiceUnavailable.http_status).IgnoreError();
@@ -215,6 +232,25 @@ void Router::HandleAs(const std::string& access_key_id, const Request& request,
   caller.region = options_.region;
   caller.signed_at = RealClock().WallNow();
   Run(request, &caller, /*of_website=*/false, response);
+}
+
+bool Router::ReplacesMinio() {
+  if (const std::optional<bool> known = replaces_minio_) return *known;
+  const absl::StatusOr<bool> read = buckets_.ReplacesMinio();
+  if (read.ok()) replaces_minio_ = *read;
+  return read.value_or(false);
+}
+
+// Some apply to the whole host, so no single bucket decides on them.
+void Router::AddHeadersOfMinio(Response& response) {
+  const int limit = ThreadsMaxOf(options_.http);
+  response.AddHeader("Accept-Ranges", "bytes");
+  response.AddHeader("Strict-Transport-Security", "max-age=31536000; includeSubDomains");
+  response.AddHeader("Vary", "Accept-Encoding");
+  response.AddHeader("X-Content-Type-Options", "nosniff");
+  response.AddHeader("X-Xss-Protection", "1; mode=block");
+  response.AddHeader("X-Ratelimit-Limit", absl::StrCat(limit));
+  response.AddHeader("X-Ratelimit-Remaining", absl::StrCat(std::max(limit - running_, 0)));
 }
 
 std::string Router::NextRequestId() {
@@ -242,12 +278,16 @@ void Router::Run(const Request& received, const Caller* console_caller, bool of_
   request.body = &body;
   Exchange exchange{request, response, RealClock().WallNow(), console_caller, ticket, &throttle};
   std::string error;
-  const absl::Status status = of_website ? DispatchWebsite(exchange) : Dispatch(exchange);
+  ++running_;
+  absl::Status status = of_website ? DispatchWebsite(exchange) : Dispatch(exchange);
+  --running_;
   ticket.Finish(status.ok());
   response.SetObserver(nullptr);
   if (!status.ok()) {
+    status = WithRequestElements(exchange.dialect->Translate(exchange.operation, ToS3(status)),
+                                 request, exchange.name, exchange.query, options_.region);
     SendError(request, status, id, exchange.format, response);
-    if (response.status() != kNotModified.http_status) error = ErrorOf(ToS3(status)).name;
+    if (response.status() != kNotModified.http_status) error = ErrorOf(status).name;
   }
   using Origin = RequestRecord::Origin;
   RequestRecord record;
@@ -326,6 +366,8 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   ASSIGN_OR_RETURN(exchange.query, ParseQuery(target.query));
   if (const auto check = FindHealthRoute(request, exchange.name, exchange.query)) {
     exchange.operation = "Health";
+    // A probe must not wait for the metadata.
+    if (replaces_minio_.load().value_or(false)) AddHeadersOfMinio(exchange.response);
     if (request.draining && *check != HealthRoute::kLive &&
         exchange.query.Get("maintenance") != "true") {
       exchange.response.AddHeader("Cache-Control", "no-store");
@@ -341,7 +383,11 @@ absl::Status Router::Dispatch(Exchange& exchange) {
     return absl::OkStatus();
   }
   if (!of_console) {
+    exchange.of_application = IsOfApplication(request);
+    const bool as_minio = exchange.of_application && ReplacesMinio();
+    if (as_minio) exchange.dialect = &Dialect::Minio();
     const auto cors = AddCorsHeaders(exchange);
+    if (as_minio) AddHeadersOfMinio(exchange.response);
     if (request.method == "OPTIONS") {
       exchange.operation = "Preflight";
       return cors.ok() ? exchange.response.Send(*cors) : cors.status();
@@ -359,13 +405,26 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   }
   // After a wait, keys and buckets are read again, but times are still judged by `begun`.
   return exchange.ticket.Repeat([&]() -> absl::Status {
-    ASSIGN_OR_RETURN(const Caller caller,
-                     of_console ? absl::StatusOr<Caller>(*exchange.console_caller)
-                                : authenticator_.Authenticate(request, exchange.begun));
+    ASSIGN_OR_RETURN(const Caller caller, Authenticate(exchange));
     RETURN_IF_ERROR(operation.status());
     RETURN_IF_ERROR(CheckObjectName(exchange.name));
     return Serve(exchange, **operation, caller);
   });
+}
+
+absl::StatusOr<Caller> Router::Authenticate(Exchange& exchange) {
+  if (exchange.console_caller != nullptr) return *exchange.console_caller;
+  absl::StatusOr<Caller> caller = authenticator_.Authenticate(exchange.request, exchange.begun);
+  // A page may send its own site's token with every request.
+  const bool has_token =
+      !caller.ok() && absl::StartsWith(exchange.request.Get("authorization"), "Bearer ");
+  if (!has_token && CauseOf(caller.status()) != "unsigned header") return caller;
+  exchange.signed_headers = WithoutUnsignedHeaders(exchange.request);
+  if (has_token)
+    std::erase_if(exchange.signed_headers,
+                  [](const HeaderField& one) { return one.name == "authorization"; });
+  exchange.request.headers = exchange.signed_headers;
+  return authenticator_.Authenticate(exchange.request, exchange.begun);
 }
 
 // Finds the principal and the bucket. A key that is restricted to other buckets does not learn whether
@@ -397,9 +456,13 @@ absl::Status Router::Admit(Exchange& exchange, const Operation& operation, const
     if (ErrorOf(ToS3(found.status())).http_status == kServiceUnavailable.http_status)
       return found.status();
     RETURN_IF_ERROR(check_limits(ParseViewName(name).value_or(ViewName{name}).bucket));
-    return found.status();
+    if (!exchange.dialect->hides_missing_buckets || !caller.anonymous()) return found.status();
+    return MakeError(
+        exchange.request.target == "/minio" ? ErrorCode{"AllAccessDisabled", 403} : kAccessDenied,
+        "access denied: the request is not signed");
   }
   exchange.bucket = *std::move(found);
+  if (exchange.bucket.from_minio && exchange.of_application) exchange.dialect = &Dialect::Minio();
   RETURN_IF_ERROR(check_limits(exchange.bucket.name));
   const View* const view = exchange.bucket.through.get();
   return view == nullptr ? absl::OkStatus() : CheckAllowedInView(operation, *view);
@@ -407,7 +470,12 @@ absl::Status Router::Admit(Exchange& exchange, const Operation& operation, const
 
 absl::Status Router::Serve(Exchange& exchange, const Operation& operation, const Caller& caller) {
   RETURN_IF_ERROR(Admit(exchange, operation, caller));
-  const bool lists = operation.method == "GET" && operation.resource != Resource::kObject;
+  if (exchange.name.key.starts_with('/')) {
+    ASSIGN_OR_RETURN(exchange.name.key,
+                     ResolveKey(*exchange.dialect, client_, exchange.bucket, exchange.name.key));
+  }
+  const bool lists = operation.method == "GET" && operation.resource != Resource::kObject &&
+                     !exchange.dialect->ignores_other_cursors;
   const absl::StatusOr<Arguments> arguments =
       operation.handler
           ? Arguments::Parse(operation.parameters, exchange.request, exchange.query,
@@ -470,7 +538,13 @@ absl::Status Router::ServeForm(Exchange& exchange, const Operation& operation) {
         const FormCaller caller,
         authenticator_.AuthenticateForm(form->fields(), exchange.name.bucket, exchange.begun));
     RETURN_IF_ERROR(Admit(exchange, operation, caller.caller));
-    const auto arguments = Arguments::ParseForm(operation.parameters, form->fields());
+    std::vector<FormField> fields(form->fields().begin(), form->fields().end());
+    for (FormField& field : fields) {
+      if (field.name != param::kFormKey.name) continue;
+      ASSIGN_OR_RETURN(field.value,
+                       ResolveKey(*exchange.dialect, client_, exchange.bucket, field.value));
+    }
+    const auto arguments = Arguments::ParseForm(operation.parameters, fields);
     absl::Status status = Invoke(exchange, operation, caller, arguments, form.get());
     if (arguments.ok())
       exchange.name.key = std::string(arguments->Text(param::kFormKey));  // to log
@@ -511,6 +585,7 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
             .file_limits = {caller.file_bytes_min, caller.file_bytes_max},
             .sts_parameters = exchange.format == ErrorFormat::kSts ? &exchange.query : nullptr};
   call.throttle = exchange.throttle;
+  call.dialect = exchange.dialect;
   // Policies can depend on what the bodies of these operations say.
   const bool by_body = operation.subresource == "delete" ||
                        (operation.method == "PUT" && (operation.subresource == "retention" ||
@@ -642,7 +717,7 @@ absl::StatusOr<int> Router::AddCorsHeaders(Exchange& exchange) {
   const absl::string_view method =
       request.Find("access-control-request-method").value_or(preflight ? "" : request.method);
   if (origin.empty() || method.empty() || (exchange.name.bucket.empty() && !has_default)) {
-    if (!preflight) return 200;
+    if (!preflight || exchange.dialect->answers_plain_options) return 200;
     return MakeError({"BadRequest", 400},
                      "OPTIONS requires a bucket, Origin and Access-Control-Request-Method");
   }

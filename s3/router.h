@@ -95,6 +95,10 @@ class Router {
            Response& response);
   absl::Status DispatchWebsite(Exchange& exchange);
   absl::Status Dispatch(Exchange& exchange);
+  // As Buckets::ReplacesMinio, which changes only with a start. False while it cannot be read.
+  bool ReplacesMinio();
+  void AddHeadersOfMinio(Response& response);
+  absl::StatusOr<Caller> Authenticate(Exchange& exchange);
   absl::Status AdmitTrace(Exchange& exchange);
   void StreamTrace(Exchange& exchange);
   // Returns the HTTP status for a preflight request; browsers enforce CORS on all others.
@@ -126,6 +130,8 @@ class Router {
   std::atomic<const Handler*> admin_ = nullptr;
   std::atomic<const Handler*> metrics_ = nullptr;
   std::atomic<uint64_t> next_request_id_;
+  std::atomic<std::optional<bool>> replaces_minio_;
+  std::atomic<int> running_ = 0;  // requests
   Admission admission_{options_.admission, static_cast<size_t>(ThreadsMaxOf(options_.http))};
   RateLimiter rate_limiter_{RateLimiterOptions(), *options_.rate_limit_clock};
 };

@@ -228,7 +228,12 @@ absl::Status SendPage(absl::string_view path, const Request& request, Response& 
   for (const Asset& asset : assets) {
     if (asset.path == path) return SendAsset(asset, request, response);
   }
-  return absl::NotFoundError("there is no such page");
+  if (absl::StartsWith(path, "/api/")) return absl::NotFoundError("there is no such page");
+  // MinIO's console answers every path, so bookmarks and health checks name all kinds.
+  response.AddHeader("Content-Type", "text/html; charset=utf-8");
+  return response.Send(
+      200,
+      R"(<!doctype html><meta http-equiv="refresh" content="0; url=/"><title>Ballast</title>)");
 }
 
 WaitingConsole::WaitingConsole(const ConsoleFlags& flags, const EndpointFlags& s3) {

@@ -84,6 +84,7 @@ struct Bucket {
   std::string former_parent = "";
   // Stored: that of new objects which name none; empty if it never was set. Needs ChangeRules.
   std::string storage_class = "";
+  bool from_minio = false;  // stored: its applications expect MinIO's dialect of S3
 
   RateLimits limits() const { return {requests_per_second, bytes_per_second}; }
 };

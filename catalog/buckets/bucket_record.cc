@@ -86,6 +86,7 @@ std::string EncodeBucket(const Bucket& bucket) {
     record.erase("bytes_per_second");
   }
   if (bucket.compression.empty()) record.erase("compression");
+  if (!bucket.from_minio) record.erase("from_minio");
   if (bucket.former_parent.empty()) record.erase("former_parent");
   if (bucket.storage_class.empty()) {
     record.erase("storage_class");

@@ -220,6 +220,21 @@ absl::StatusOr<std::vector<std::string>> Buckets::ListFirstNames(size_t count) {
   return names;
 }
 
+// See programs/ballastd/FORMATS.md. A damaged record opens nothing.
+absl::StatusOr<bool> Buckets::ReplacesMinio() {
+  const client::Records records(client_, "start");
+  const absl::StatusOr<client::Records::Record> root = records.Read("root_key");
+  if (root.ok()) {
+    const auto fields = nlohmann::json::parse(root->text, nullptr, /*allow_exceptions=*/false);
+    if (!fields.is_object() || fields.contains("id")) return true;
+  }
+  absl::Status status = root.status();
+  if (status.ok() || absl::IsNotFound(status)) status = records.Read("minio_conversion").status();
+  if (absl::IsNotFound(status)) return false;
+  if (status.ok() || client::IsUnreadableRecord(status)) return true;
+  return status;
+}
+
 absl::Status Buckets::Create(const Bucket& fresh) { return FindOrCreate(fresh).status(); }
 
 absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
@@ -252,6 +267,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     Bucket created = fresh;
     created.generation = 0;
     if (fresh.view.empty()) {
+      ASSIGN_OR_RETURN(created.from_minio, fresh.from_minio ? true : ReplacesMinio());
       RETURN_IF_ERROR(ApplyAutoEncryption(client_, created));
       RETURN_IF_ERROR(AddStoreTargets(client_, created));
       RETURN_IF_ERROR(DeletedBuckets(client_).BeginPeriod(created));

@@ -71,6 +71,9 @@ class Buckets {
   absl::Status Create(const Bucket& fresh);
   // The same, and returns the bucket that exists now. `fresh` may be a view; a bucket cannot take the name of one.
   absl::StatusOr<Bucket> FindOrCreate(const Bucket& fresh);
+
+  // Whether the store has MinIO's root key, or was converted from its disks. Its new buckets are then `from_minio`.
+  absl::StatusOr<bool> ReplacesMinio();
   // Also aborts its uploads. BucketNotEmpty.
   absl::Status Delete(const std::string& name);
   // Removes the record of a view, unless it has changed since it was read.

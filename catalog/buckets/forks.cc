@@ -120,6 +120,7 @@ absl::StatusOr<Bucket> CreateFork(client::Client& client, Buckets& buckets, Buck
   fresh.versioning = kVersioningEnabled;
   fresh.encryption = parent.encryption;
   fresh.compression = parent.compression;
+  fresh.from_minio = parent.from_minio;
   fresh.fork = EncodeFork(fork);
   absl::StatusOr<Bucket> created = buckets.FindOrCreate(fresh);
   if (created.ok() && created->fork == fresh.fork) return created;

@@ -100,7 +100,7 @@ absl::StatusOr<RequestedAcl> ParseAclDocument(pugi::xml_node root) {
   for (const pugi::xml_node grant : root.child("AccessControlList").children("Grant")) {
     const pugi::xml_node grantee = grant.child("Grantee");
     RETURN_IF_ERROR(CheckChildren(grant, {"Grantee/", "Permission"}));
-    RETURN_IF_ERROR(CheckChildren(grantee, {"ID", "URI", "EmailAddress", "DisplayName"}));
+    RETURN_IF_ERROR(CheckChildren(grantee, {"ID", "URI", "EmailAddress", "DisplayName", "Type"}));
     const Permission permission = iam::ParsePermission(TextOf(grant, "Permission"));
     const absl::string_view given_type = grantee.attribute("xsi:type").value();
     const size_t before = acl.entries.size();
@@ -113,7 +113,11 @@ absl::StatusOr<RequestedAcl> ParseAclDocument(pugi::xml_node root) {
       }
       RETURN_IF_ERROR(AddGrant(element, name, permission, acl));
     }
-    if (acl.entries.size() != before + 1 || permission == Permission::kNone)
+    // This is how MinIO shows the owner.
+    if (acl.entries.size() == before && permission == Permission::kFullControl && grantee &&
+        !grant.next_sibling("Grant") && before == 0) {
+      acl.canned = "private";
+    } else if (acl.entries.size() != before + 1 || permission == Permission::kNone)
       return MakeError(kMalformedXml, "a Grant needs a Grantee and a valid Permission");
   }
   return acl;
@@ -143,7 +147,8 @@ bool RequestsPublicRead(const RequestedAcl& acl) {
          });
 }
 
-std::string AclDocument(absl::string_view owner, iam::Grants grants, const DisplayNames& names) {
+std::string AclDocument(absl::string_view owner, iam::Grants grants, const DisplayNames& names,
+                        bool names_types) {
   // S3 specifies no order. Users get Ceph's, and the store's own account keeps the released one.
   if (owner != iam::kStoreAccount) {
     std::stable_partition(grants.begin(), grants.end(),
@@ -162,6 +167,7 @@ std::string AclDocument(absl::string_view owner, iam::Grants grants, const Displ
     pugi::xml_node grantee = one.child("Grantee");
     grantee.append_attribute("xmlns:xsi") = "http://www.w3.org/2001/XMLSchema-instance";
     grantee.append_attribute("xsi:type") = grant.is_group() ? "Group" : "CanonicalUser";
+    if (names_types) AddText(grantee, "Type", grantee.attribute("xsi:type").value());
     AddText(one, "Permission", iam::PermissionName(grant.permission));
   }
   return ToText(document);

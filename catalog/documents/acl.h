@@ -38,7 +38,8 @@ iam::Grants CannedGrants(absl::string_view name, absl::string_view owner,
 bool RequestsPublicRead(const RequestedAcl& acl);
 
 using DisplayNames = std::function<std::string(absl::string_view account)>;
-std::string AclDocument(absl::string_view owner, iam::Grants grants, const DisplayNames& names);
+std::string AclDocument(absl::string_view owner, iam::Grants grants, const DisplayNames& names,
+                        bool names_types = false);
 void AddAccount(pugi::xml_node node, const char* element, absl::string_view account,
                 absl::string_view display_name);
 

@@ -178,7 +178,7 @@ absl::Status CheckLifecycleRule(pugi::xml_node rule, pugi::xml_node stored) {
              "*Transition/", "NoncurrentVersionExpiration/", "*NoncurrentVersionTransition/"}));
   const std::string status = TextOf(rule, "Status");
   if (status != "Enabled" && status != "Disabled") {
-    return MakeError(kMalformedXml, "Status must be Enabled or Disabled");
+    return WithCause(MakeError(kMalformedXml, "Status must be Enabled or Disabled"), "status");
   }
   RETURN_IF_ERROR(CheckFilter(rule));
   if (CheckChildren(rule, {"ID", "Status", "Filter/", "Prefix"}).ok()) {

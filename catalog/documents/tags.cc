@@ -42,7 +42,9 @@ absl::Status AddTag(const std::string& key, const std::string& value, size_t cou
   }
   return tags.size() <= count_max
              ? absl::OkStatus()
-             : MakeError(kInvalidTag, absl::StrCat("at most ", count_max, " tags are allowed"));
+             : WithCause(
+                   MakeError(kInvalidTag, absl::StrCat("at most ", count_max, " tags are allowed")),
+                   "too many tags");
 }
 
 }  // namespace

@@ -101,8 +101,10 @@ absl::StatusOr<client::MetadataPairs> MetadataOf(const Request& request) {
     }
   }
   if (bytes > kGivenMetadataBytesMax) {
-    return MakeError(kMetadataTooLarge, absl::StrCat("metadata and tags may have at most ",
-                                                     kGivenMetadataBytesMax, " bytes in all"));
+    return TooLarge(kMetadataTooLarge,
+                    absl::StrCat("metadata and tags may have at most ", kGivenMetadataBytesMax,
+                                 " bytes in all"),
+                    bytes, kGivenMetadataBytesMax);
   }
   return metadata;
 }
@@ -321,9 +323,12 @@ absl::StatusOr<std::optional<client::ByteRange>> PartRange(const v1::ObjectInfo&
                                                            absl::string_view number) {
   uint64_t wanted = 0;
   if (!absl::SimpleAtoi(number, &wanted) || wanted == 0) {
-    return MakeError(kInvalidArgument, "partNumber must be a positive integer");
+    return WithElement(MakeError(kInvalidArgument, "partNumber must be a positive integer"),
+                       "ArgumentName", "partNumber");
   }
-  const absl::Status missing = MakeError(kInvalidPartNumber, "the object has fewer parts");
+  const absl::Status missing =
+      WithElement(MakeError(kInvalidPartNumber, "the object has fewer parts"), "ActualPartCount",
+                  absl::StrCat(std::max<size_t>(PartSizesOf(object).size(), 1)));
   if (MetadataOf(object, kPartsName).empty()) {
     return wanted == 1 ? absl::StatusOr<std::optional<client::ByteRange>>(std::nullopt) : missing;
   }

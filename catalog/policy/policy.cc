@@ -430,6 +430,22 @@ absl::StatusOr<Policy> ParsePolicy(absl::string_view text, absl::string_view buc
   return policy;
 }
 
+std::string UnwrapPolicy(const std::string& text) {
+  std::string inner = text;
+  for (int depth = 0; depth < 3; ++depth) {
+    // The reader refuses repeated names, which must not get lost here.
+    const Json json = ParseJson(inner).value_or(Json());
+    if (!json.is_object() || json.contains("Statement")) break;
+    for (const char* name :
+         {"policyInfo", "anonymous", "Policy", "PolicyVersion", "PolicyDocument", "Document"}) {
+      if (!json.contains(name)) continue;
+      inner = json[name].is_string() ? json[name].get<std::string>() : json[name].dump();
+      break;
+    }
+  }
+  return inner;
+}
+
 std::vector<std::string> PolicyWarnings(absl::string_view text, absl::string_view bucket) {
   std::vector<Defect> defects;
   ParseDocument(text, bucket, &defects).IgnoreError();

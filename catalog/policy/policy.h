@@ -61,6 +61,9 @@ absl::StatusOr<Policy> ParsePolicy(absl::string_view text, absl::string_view buc
 // denies everything.
 std::shared_ptr<const Policy> LoadPolicy(absl::string_view text, absl::string_view bucket = "");
 
+// The policy within what `aws s3api`, `aws iam` or `mc` print about one. Any other text stays as it is.
+std::string UnwrapPolicy(const std::string& text);
+
 // For a named policy or that of a key, which may have been written for MinIO: it may have no statement or
 // a Deny that never matches, and it has variables without a Version.
 absl::StatusOr<Policy> ParseNamedPolicy(absl::string_view text);

@@ -18,6 +18,12 @@ absl::Status ConditionFailed(absl::string_view condition) {
   return WithElement(MakeError(kPreconditionFailed, kConditionFailedText), "Condition", condition);
 }
 
+absl::Status TooLarge(const ErrorCode& code, absl::string_view text, uint64_t bytes,
+                      uint64_t bytes_max) {
+  return WithElement(WithElement(MakeError(code, text), "Size", absl::StrCat(bytes)),
+                     "MaxSizeAllowed", absl::StrCat(bytes_max));
+}
+
 absl::Status ToS3(const absl::Status& status) {
   if (ErrorOf(status).name != "InternalError") {
     return status;

@@ -51,6 +51,10 @@ inline constexpr ErrorCode kUnresolvableEmail{"UnresolvableGrantByEmailAddress",
 // PreconditionFailed, naming the header whose condition does not hold.
 absl::Status ConditionFailed(absl::string_view condition);
 
+// An error with the elements Size and MaxSizeAllowed.
+absl::Status TooLarge(const ErrorCode& code, absl::string_view text, uint64_t bytes,
+                      uint64_t bytes_max);
+
 // What a client is told of any failure: S3 errors as they are, the cluster's own by their reason.
 absl::Status ToS3(const absl::Status& status);
 

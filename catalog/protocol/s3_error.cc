@@ -11,6 +11,7 @@ namespace ballast::s3 {
 namespace {
 
 constexpr absl::string_view kPayloadUrl = "ballast/s3_error";  // "403 AccessDenied"
+constexpr absl::string_view kCauseUrl = "ballast/s3_cause";
 constexpr absl::string_view kElementUrl = "ballast/s3_element/";
 
 absl::StatusCode CodeOf(int http_status) {
@@ -51,6 +52,16 @@ S3Error ErrorOf(const absl::Status& status) {
 absl::Status WithElement(absl::Status error, absl::string_view name, absl::string_view text) {
   error.SetPayload(absl::StrCat(kElementUrl, name), absl::Cord(text));
   return error;
+}
+
+absl::Status WithCause(absl::Status error, absl::string_view cause) {
+  error.SetPayload(kCauseUrl, absl::Cord(cause));
+  return error;
+}
+
+std::string CauseOf(const absl::Status& error) {
+  const auto argument = error.GetPayload(absl::StrCat(kElementUrl, "ArgumentName"));
+  return std::string(error.GetPayload(kCauseUrl).value_or(argument.value_or(absl::Cord())));
 }
 
 std::vector<std::pair<std::string, std::string>> ElementsOf(const absl::Status& error) {

@@ -49,6 +49,12 @@ S3Error ErrorOf(const absl::Status& status);
 
 // `error` with one more element for its XML document, such as the Condition that failed.
 absl::Status WithElement(absl::Status error, absl::string_view name, absl::string_view text);
+// `error` with a mark by which a dialect tells it from others with the same code. Clients do not see it.
+absl::Status WithCause(absl::Status error, absl::string_view cause);
+
+// That mark, or else the element ArgumentName; empty if it has neither.
+std::string CauseOf(const absl::Status& error);
+
 // The names and texts that WithElement added.
 std::vector<std::pair<std::string, std::string>> ElementsOf(const absl::Status& error);
 

@@ -105,10 +105,11 @@ std::string VersionOfCopySource(absl::string_view value) {
 absl::StatusOr<ObjectName> ParseCopySource(absl::string_view value,
                                            std::optional<uint64_t>* version_id) {
   const size_t question = value.find(kCopiedVersion);
-  if (question != value.npos) {
+  if (question != value.npos && !absl::EndsWith(value, kCopiedVersion)) {
     const std::optional<uint64_t> id = ReadVersionId(VersionOfCopySource(value));
     if (!id.has_value() || (version_id == nullptr && *id != 0)) {
-      return MakeError(kInvalidArgument, "the version id of the copy source is invalid");
+      return WithCause(MakeError(kInvalidArgument, "the version id of the copy source is invalid"),
+                       "invalid source version");
     }
     if (version_id != nullptr) *version_id = id;
   }

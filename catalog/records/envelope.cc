@@ -170,7 +170,8 @@ constexpr RecordKind kRecordKinds[] = {
      .bytes_max = KiB(1025),
      .standby = true,
      .optional_fields =
-         "requests_per_second bytes_per_second compression fork former_parent storage_class"},
+         "requests_per_second bytes_per_second compression fork former_parent storage_class "
+         "from_minio"},
     {.path = "s3/deleted_buckets/",
      .noun = "deleted bucket",
      .bytes_max = MiB(9),

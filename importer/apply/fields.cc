@@ -25,6 +25,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "catalog/policy/policy.h"
 #include "common/base/byte_units.h"
 #include "common/base/json_syntax.h"
 #include "common/base/printable.h"
@@ -301,7 +302,7 @@ std::optional<std::string> Fields::Policy() const {
     const std::optional<std::string> text = name == "policy" ? Text(name) : FileText(name);
     if (!text.has_value()) return std::nullopt;
     if (name == "policy" && absl::EqualsIgnoreCase(*text, "none")) return "";
-    const auto tree = ParseYaml(*text);
+    const auto tree = ParseYaml(s3::iam::UnwrapPolicy(*text));
     if (name == "policy" && tree.ok() && (*tree)->kind == Node::Kind::kScalar) {
       Refuse(name,
              "must be a document or 'none'; use 'policies' for names and 'policy_file' for a file");

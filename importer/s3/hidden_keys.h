@@ -24,6 +24,7 @@ class StoreWithHiddenKeys final : public Store {
       : Store(retries, cancel), source_(source), searches_(searches), report_(report) {}
 
   bool is_source() const override { return true; }
+  bool is_minio() const override { return is_minio_; }
   absl::StatusOr<std::unique_ptr<HttpResponse>> Open(const StoreRequest& request) override;
   // Requires an earlier response to recognize MinIO.
   std::unique_ptr<KeyStream> ListKeys(const std::string& bucket, const std::string& prefix,

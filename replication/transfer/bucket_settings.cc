@@ -400,6 +400,7 @@ std::optional<std::string> ReadSourceAcl(const BucketJob& job) {
 absl::Status CreateDestination(BucketJob& job, const std::string& acl) {
   if (!job.options.dry_run) {
     StoreRequest create = job.Request().With("PUT");
+    if (job.source.is_minio()) create.headers["x-ballast-from-minio"] = "true";
     if (acl != "private") create.headers["x-amz-acl"] = acl;
     const absl::Status status = job.destination.CallWithRetries(create).status();
     if (acl != "private" && (absl::IsUnimplemented(status) || absl::IsPermissionDenied(status))) {

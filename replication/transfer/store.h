@@ -64,6 +64,8 @@ class Store {
   virtual bool is_source() const = 0;
   // Whether it is MinIO's disks: they do not change, and hashes protect their bytes.
   virtual bool is_on_disks() const { return false; }
+  // Whether it is MinIO, as far as its responses have shown.
+  virtual bool is_minio() const { return is_on_disks(); }
   // Whether bytes reach it without a network, which could change them.
   virtual bool is_in_process() const { return false; }
 

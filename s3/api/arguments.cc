@@ -263,8 +263,11 @@ absl::Status Arguments::AddHeader(const Parameters& understood, absl::string_vie
 
 absl::Status Arguments::Add(const Parameter& parameter, absl::string_view name,
                             absl::string_view text, bool writes) {
-  ASSIGN_OR_RETURN(const std::optional<absl::string_view> value,
-                   CheckValue(parameter, name, text, writes));
+  const auto checked = CheckValue(parameter, name, text, writes);
+  // A customer's key is never sent back.
+  if (!checked.ok() && absl::EndsWith(name, "-key")) return checked.status();
+  if (!checked.ok()) return WithElement(checked.status(), "ArgumentValue", text);
+  const std::optional<absl::string_view> value = *checked;
   if (!value.has_value()) return absl::OkStatus();
   const auto earlier = absl::c_find_if(values_, [&](const Value& one) { return one.name == name; });
   if (earlier == values_.end()) {

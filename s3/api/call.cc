@@ -12,6 +12,7 @@
 #include "catalog/protocol/errors.h"
 #include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/xml.h"
+#include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/objects/key.h"
@@ -22,8 +23,9 @@ namespace ballast::s3 {
 namespace {
 
 absl::Status DocumentTooLarge(size_t bytes_max) {
-  return MakeError(kEntityTooLarge,
-                   absl::StrCat("the document has more than ", bytes_max, " bytes"));
+  return WithElement(
+      MakeError(kEntityTooLarge, absl::StrCat("the document has more than ", bytes_max, " bytes")),
+      "MaxSizeAllowed", absl::StrCat(bytes_max));
 }
 
 bool HasInvalidUtf8(pugi::xml_node node) {
@@ -46,6 +48,16 @@ absl::Status CheckDocumentUtf8(const pugi::xml_document& document) {
 }
 
 }  // namespace
+
+absl::StatusOr<std::string> ResolveKey(const Dialect& dialect, client::Client& client,
+                                       const Bucket& bucket, const std::string& key) {
+  const std::optional<std::string> alias = dialect.AliasOf(key);
+  client::ListOptions list{.prefix = alias.has_value() ? KeyPrefixOf(bucket.name) + key : ""};
+  if (!alias.has_value() || list.prefix.size() > kKeyBytesMax) return key;
+  list.limit = 1;
+  ASSIGN_OR_RETURN(const auto page, client::Versions(client).List(list));
+  return !page.objects.empty() && page.objects.front().key() == list.prefix ? key : *alias;
+}
 
 absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call) {
   absl::string_view algorithm = call.arguments.Text(param::kChecksumAlgorithm);

@@ -19,6 +19,7 @@
 #include "s3/admission/admission.h"
 #include "s3/api/access/rights.h"
 #include "s3/api/arguments.h"
+#include "s3/api/dialect.h"
 #include "s3/api/entry_outcome.h"
 #include "s3/api/objects/streams.h"
 #include "s3/api/options.h"
@@ -65,6 +66,8 @@ struct Call {
   std::optional<v1::ObjectInfo> accessed = std::nullopt;
   std::map<uint64_t, std::string> kept_ids = {};  // see kept_ids.h
 
+  const Dialect* dialect = &Dialect::Amazon();
+
   // For work that a lookup has shown; see AdmissionTicket::Enter.
   absl::Status AwaitTurn(const Work& work) const {
     return ticket == nullptr ? absl::OkStatus() : ticket->Enter(work);
@@ -85,6 +88,10 @@ struct Call {
     return ReadVersionId(arguments.Text(param::kVersionId));
   }
 };
+
+// The key that a request means. An object under the given key is preferred to its alias, so that it stays reachable.
+absl::StatusOr<std::string> ResolveKey(const Dialect& dialect, client::Client& client,
+                                       const Bucket& bucket, const std::string& key);
 
 // The algorithm that the request names, if any. InvalidRequest.
 absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call);

@@ -17,6 +17,8 @@ absl::Status PostObject(Call& call);
 absl::Status GetObject(Call& call);
 absl::Status HeadObject(Call& call);
 absl::Status GetObjectAttributes(Call& call);
+// Objects have none. The AWS CLI asks for them before a copy.
+absl::Status ListAnnotations(Call& call);
 
 // copy.cc
 absl::Status CopyObject(Call& call);
@@ -25,6 +27,9 @@ absl::Status UploadPartCopy(Call& call);
 // delete.cc
 absl::Status DeleteObject(Call& call);
 absl::Status DeleteObjects(Call& call);
+// For x-minio-force-delete: removes all versions of the key and of the keys below "KEY/", or without a key all in the
+// bucket. Deletes nothing unless the caller may delete each of them and the bucket has no object lock.
+absl::Status Purge(Call& call);
 
 // list.cc
 absl::Status ListBuckets(Call& call);

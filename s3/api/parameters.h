@@ -90,6 +90,8 @@ inline constexpr Parameter kImportedId{"x-amz-version-id", kHeader, kText};
 inline constexpr Parameter kPolicyScope{"x-amz-ballast-policy-scope", kHeader, kChoice,
                                         "all anonymous"};
 
+// Of a bucket that an import creates for one of MinIO. Other stores ignore it.
+inline constexpr Parameter kFromMinio{"x-ballast-from-minio", kHeader, kChoice, "true"};
 // MinIO's.
 inline constexpr Parameter kForceDelete{"x-minio-force-delete", kHeader, kChoice, "true false"};
 inline constexpr Parameter kExtract{"x-minio-extract", kHeader, kChoice, "false", kNotImplemented};
@@ -116,6 +118,7 @@ inline constexpr Parameter kIfMatchInitiated{"x-amz-if-match-initiated-time", kH
 // Reads of an object.
 inline constexpr Parameter kRange{"range", kHeader, kList};
 inline constexpr Parameter kResponseHeaders{"response-", kQuery, kBytes};
+inline constexpr Parameter kAnnotationName{"annotationName", kQuery};
 inline constexpr Parameter kAttributes{"x-amz-object-attributes", kHeader, kList};
 inline constexpr Parameter kAttributesMaxParts{"x-amz-max-parts", kHeader, kNumber};
 inline constexpr Parameter kAttributesPartMarker{"x-amz-part-number-marker", kHeader, kNumber};

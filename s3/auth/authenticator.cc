@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/auth/authenticator.h"
 
+#include <algorithm>
+#include <array>
 #include <map>
 #include <utility>
 #include <vector>
@@ -32,6 +34,19 @@ absl::string_view ValueOf(absl::Span<const FormField> fields, absl::string_view 
     }
   }
   return "";
+}
+
+absl::Status WithServerTime(absl::Status error, const char* element, absl::Time time,
+                            absl::Time now) {
+  const auto text = [](absl::Time one) {
+    return absl::FormatTime("%E4Y-%m-%dT%H:%M:%SZ", one, absl::UTCTimeZone());
+  };
+  return WithElement(WithElement(std::move(error), element, text(time)), "ServerTime", text(now));
+}
+
+absl::Status UrlExpired(absl::Time expiry, absl::Time now) {
+  return WithServerTime(MakeError(kAccessDenied, "the presigned URL has expired"), "Expires",
+                        expiry, now);
 }
 
 absl::Status V2Disabled() {
@@ -80,7 +95,8 @@ absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl:
       return MakeError(kAccessDenied, "the presigned URL is not valid yet");
     }
     if (claimed.valid_for <= absl::ZeroDuration() || now > claimed.signed_at + claimed.valid_for) {
-      return MakeError(kAccessDenied, "the presigned URL has expired");
+      return WithElement(UrlExpired(claimed.signed_at + claimed.valid_for, now), "X-Amz-Expires",
+                         query.Get("X-Amz-Expires"));
     }
     std::string token = TokenOf(request, query);
     ASSIGN_OR_RETURN(const std::string key, SigningKey(claimed.credential, token));
@@ -103,7 +119,9 @@ absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl:
 absl::StatusOr<Caller> Authenticator::AuthenticateSts(const Request& request,
                                                       absl::string_view body, absl::Time now) {
   if (request.Get("authorization").empty()) {
-    return MakeError(kAccessDenied, "access denied: the request has no Authorization header");
+    return WithCause(
+        MakeError(kAccessDenied, "access denied: the request has no Authorization header"),
+        "no signature");
   }
   ASSIGN_OR_RETURN(const SignatureV4 claimed,
                    ParseHeaderV4(request, absl::BytesToHexString(Sha256(body))));
@@ -149,7 +167,7 @@ absl::StatusOr<Caller> Authenticator::AuthenticateV2(const Request& request,
   if (!claimed.presigned) {
     RETURN_IF_ERROR(CheckSkew(claimed.time, now));
   } else if (now > claimed.time) {
-    return MakeError(kAccessDenied, "the presigned URL has expired");
+    return UrlExpired(claimed.time, now);
   }
   ASSIGN_OR_RETURN(const Query query, ParseQuery(SplitTarget(request.target).query));
   std::string token = TokenOf(request, query);
@@ -209,9 +227,12 @@ absl::StatusOr<FormCaller> Authenticator::AuthenticateForm(absl::Span<const Form
 
 absl::Status Authenticator::CheckSkew(absl::Time signed_at, absl::Time now) const {
   if (signed_at > now + options_.skew_max || signed_at < now - options_.skew_max) {
-    return MakeError(
+    const absl::Status skewed = MakeError(
         kRequestTimeTooSkewed,
         absl::StrCat("the request time is too far from the server time, ", absl::FormatTime(now)));
+    return WithElement(WithServerTime(skewed, "RequestTime", signed_at, now),
+                       "MaxAllowedSkewMilliseconds",
+                       absl::StrCat(absl::ToInt64Milliseconds(options_.skew_max)));
   }
   return absl::OkStatus();
 }
@@ -220,7 +241,8 @@ absl::StatusOr<std::string> Authenticator::Secret(const std::string& access_key_
                                                   absl::string_view token) const {
   absl::StatusOr<std::string> secret = store_.find_secret(access_key_id, token);
   if (absl::IsNotFound(secret.status())) {
-    return MakeError(kInvalidAccessKeyId, "the access key does not exist");
+    return WithElement(MakeError(kInvalidAccessKeyId, "the access key does not exist"),
+                       "AWSAccessKeyId", access_key_id);
   }
   return secret;
 }
@@ -257,6 +279,7 @@ constexpr absl::string_view kSignedParameters[] = {
     "delete",
     "encryption",
     "inventory",
+    "legal-hold",
     "lifecycle",
     "location",
     "logging",
@@ -274,6 +297,7 @@ constexpr absl::string_view kSignedParameters[] = {
     "response-content-type",
     "response-expires",
     "restore",
+    "retention",
     "select",
     "select-type",
     "tagging",
@@ -287,7 +311,8 @@ constexpr absl::string_view kSignedParameters[] = {
 };
 
 std::string Resource(const Request& request, const Query& query,
-                     absl::Span<const std::string> domains, absl::string_view path) {
+                     absl::Span<const std::string> domains, absl::string_view path,
+                     bool signs_locks) {
   std::string text;
   const absl::string_view bucket = BucketOfHost(request.Get("host"), domains);
   if (!bucket.empty()) {
@@ -296,7 +321,7 @@ std::string Resource(const Request& request, const Query& query,
   absl::StrAppend(&text, path);
   char separator = '?';
   for (const absl::string_view name : kSignedParameters) {
-    if (query.Has(name)) {
+    if (query.Has(name) && (signs_locks || (name != "legal-hold" && name != "retention"))) {
       const absl::string_view value = query.Get(name);
       absl::StrAppend(&text, absl::string_view(&separator, 1), name, value.empty() ? "" : "=",
                       value);
@@ -350,11 +375,14 @@ absl::StatusOr<SignatureV2> ParseHeaderV2(const Request& request) {
   const auto amz_date = request.Find("x-amz-date");
   const absl::string_view date = amz_date.value_or(request.Get("date"));
   signature.date_line = amz_date.has_value() ? "" : std::string(date);
-  const bool parsed =
-      absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", date, &signature.time, nullptr) ||
-      absl::ParseTime("%a, %d %b %Y %H:%M:%S %z", date, &signature.time, nullptr);
+  constexpr const char* kFormats[] = {"%a, %d %b %Y %H:%M:%S GMT", "%a, %d %b %Y %H:%M:%S UTC",
+                                      "%a, %d %b %Y %H:%M:%S %z", "%E4Y%m%dT%H%M%SZ"};
+  const bool parsed = absl::c_any_of(kFormats, [&](const char* format) {
+    return absl::ParseTime(format, date, &signature.time, nullptr);
+  });
   if (!parsed || signature.time < absl::UnixEpoch()) {
-    return MakeError(kAccessDenied, "Date or x-amz-date must hold a valid RFC 1123 date");
+    return WithCause(MakeError(kAccessDenied, "Date or x-amz-date must hold a valid RFC 1123 date"),
+                     date.empty() ? "no date" : "invalid date");
   }
   return signature;
 }
@@ -367,6 +395,8 @@ absl::StatusOr<SignatureV2> ParseQueryV2(const Query& query) {
   if (!absl::SimpleAtoi(signature.date_line, &seconds)) {
     return MakeError(kAccessDenied, "Expires must be seconds since 1970");
   }
+  if (signature.signature.empty())
+    return MakeError(kAuthorizationQueryError, "Signature is missing");
   signature.time = absl::FromUnixSeconds(seconds);
   return signature;
 }
@@ -378,9 +408,13 @@ absl::Status VerifyV2(const Request& request, const Query& query,
       absl::StrCat(request.method, "\n", HeaderOrQuery(request, query, "content-md5"), "\n",
                    HeaderOrQuery(request, query, "content-type"), "\n", claimed.date_line, "\n",
                    AmzHeaders(request, query));
+  std::string text;
   const auto matches = [&](absl::string_view path) {
-    const std::string text = head + Resource(request, query, domains, path);
-    return EqualSecrets(absl::Base64Escape(HmacSha1(secret, text)), claimed.signature);
+    // MinIO's clients sign the sub-resources of object lock, and botocore does not.
+    return std::ranges::any_of(std::array{false, true}, [&](bool signs_locks) {
+      text = head + Resource(request, query, domains, path, signs_locks);
+      return EqualSecrets(absl::Base64Escape(HmacSha1(secret, text)), claimed.signature);
+    });
   };
   // botocore sends /BUCKET and signs /BUCKET/, which is the same resource.
   const absl::string_view path = SplitTarget(request.target).path;
@@ -389,7 +423,7 @@ absl::Status VerifyV2(const Request& request, const Query& query,
   if (matches(path) || (names_bucket && matches(absl::StrCat(path, "/")))) {
     return absl::OkStatus();
   }
-  return MakeError(kSignatureDoesNotMatch, "the signature does not match; check the secret key");
+  return WrongSignature(claimed.access_key_id, claimed.signature, text);
 }
 
 }  // namespace ballast::s3

@@ -31,7 +31,8 @@ constexpr int64_t kValidSecondsMax = 7 * 24 * 3600;
 
 absl::Status ReadTime(absl::string_view time, const ErrorCode& code, SignatureV4& signature) {
   if (!absl::ParseTime("%E4Y%m%dT%H%M%SZ", time, &signature.signed_at, nullptr)) {
-    return MakeError(code, "x-amz-date must have the form 20261222T101500Z");
+    return WithCause(MakeError(code, "x-amz-date must have the form 20261222T101500Z"),
+                     time.empty() ? "no date" : "invalid date");
   }
   if (!absl::StartsWith(time, signature.credential.date)) {
     return MakeError(code, "the credential's date is not that of the signature");
@@ -44,7 +45,8 @@ absl::Status ReadSignedHeaders(absl::string_view names, const ErrorCode& code,
                                SignatureV4& signature) {
   signature.signed_headers = absl::StrSplit(names, ';');
   if (!absl::c_linear_search(signature.signed_headers, "host")) {
-    return MakeError(code, "the Host header must be signed");
+    return WithCause(MakeError(code, "the Host header must be signed"),
+                     names.empty() ? "no signed header" : "unsigned header");
   }
   return absl::OkStatus();
 }
@@ -111,13 +113,28 @@ absl::StatusOr<std::string> QueryEncodedAgain(absl::string_view raw_query, bool 
   return SortedQuery(std::move(parameters), by_value);
 }
 
-// Whoever holds a presigned URL must not be able to make another request of it.
+// Whoever holds a presigned URL must not be able to make another request of it. A private ACL only takes access away.
+bool LacksSignature(const HeaderField& field, const SignatureV4& claimed) {
+  return absl::StartsWith(field.name, "x-amz-") && field.name != "x-amz-content-sha256" &&
+         !(field.name == "x-amz-date" && field.value == claimed.time) &&
+         !absl::c_linear_search(claimed.signed_headers, field.name) &&
+         !(field.name == "x-amz-acl" && field.value == "private");
+}
+
+// Without these, a write would lose data or protection, or be another operation.
+constexpr absl::string_view kIndispensablePrefixes[] = {
+    "ballast-",     "bucket-",           "checksum-", "copy-source",
+    "decoded-",     "expected-",         "if-",       "meta",
+    "mp-",          "object-",           "rename-",   "server-side-",
+    "source-",      "tagging-directive", "trailer",   "version-id",
+    "write-offset-"};
+
 absl::Status CheckAllSigned(const Request& request, const SignatureV4& claimed) {
   for (const HeaderField& field : request.headers) {
-    if (absl::StartsWith(field.name, "x-amz-") && field.name != "x-amz-content-sha256" &&
-        !absl::c_linear_search(claimed.signed_headers, field.name)) {
-      return MakeError(kAccessDenied, absl::StrCat("the header ", field.name, " is not signed"));
-    }
+    if (!LacksSignature(field, claimed)) continue;
+    const absl::Status denied =
+        MakeError(kAccessDenied, absl::StrCat("the header ", field.name, " is not signed"));
+    return WithCause(WithElement(denied, "HeadersNotSigned", field.name), "unsigned header");
   }
   return absl::OkStatus();
 }
@@ -143,7 +160,8 @@ absl::StatusOr<CredentialV4> ParseCredentialV4(absl::string_view text) {
 absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request, absl::string_view body_hash) {
   absl::string_view text = request.Get("authorization");
   if (!absl::ConsumePrefix(&text, kAlgorithm)) {
-    return MakeError(kAuthorizationMalformed, "unknown authorization scheme");
+    return WithCause(MakeError(kAuthorizationMalformed, "unknown authorization scheme"),
+                     "unknown scheme");
   }
   absl::string_view credential;
   absl::string_view signed_headers;
@@ -160,12 +178,12 @@ absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request, absl::string_v
   }
   ASSIGN_OR_RETURN(signature.credential, ParseCredentialV4(credential));
   RETURN_IF_ERROR(ReadSignedHeaders(signed_headers, kAuthorizationMalformed, signature));
-  RETURN_IF_ERROR(ReadTime(request.Get("x-amz-date"), kAccessDenied, signature));
+  RETURN_IF_ERROR(
+      ReadTime(request.Find("x-amz-date").value_or(request.Get("date")), kAccessDenied, signature));
   signature.payload_hash =
       std::string(body_hash.empty() ? request.Get("x-amz-content-sha256") : body_hash);
-  if (signature.payload_hash.empty()) {
-    return MakeError(kInvalidRequest, "the header x-amz-content-sha256 is missing");
-  }
+  // curl before 8.0 sends no hash, and signs an upload as if it were empty. Its body counts as unsigned.
+  if (signature.payload_hash.empty()) signature.payload_hash = absl::BytesToHexString(Sha256(""));
   return signature;
 }
 
@@ -175,20 +193,42 @@ absl::StatusOr<SignatureV4> ParseQueryV4(const Request& request, const Query& qu
   }
   SignatureV4 signature;
   signature.signature = std::string(query.Get("X-Amz-Signature"));
+  if (signature.signature.empty())
+    return MakeError(kAuthorizationQueryError, "X-Amz-Signature is missing");
   ASSIGN_OR_RETURN(signature.credential, ParseCredentialV4(query.Get("X-Amz-Credential")));
   RETURN_IF_ERROR(
       ReadSignedHeaders(query.Get("X-Amz-SignedHeaders"), kAuthorizationQueryError, signature));
   RETURN_IF_ERROR(ReadTime(query.Get("X-Amz-Date"), kAuthorizationQueryError, signature));
   int64_t seconds = 0;
   if (!absl::SimpleAtoi(query.Get("X-Amz-Expires"), &seconds) || seconds > kValidSecondsMax) {
-    return MakeError(seconds > kValidSecondsMax ? kAccessDenied : kAuthorizationQueryError,
-                     "X-Amz-Expires must be 1 to 604800 seconds");
+    return WithCause(
+        MakeError(seconds > kValidSecondsMax ? kAccessDenied : kAuthorizationQueryError,
+                  "X-Amz-Expires must be 1 to 604800 seconds"),
+        "long validity");
   }
   signature.valid_for = absl::Seconds(seconds);
   signature.payload_hash = absl::c_linear_search(signature.signed_headers, "x-amz-content-sha256")
                                ? std::string(request.Get("x-amz-content-sha256"))
                                : "UNSIGNED-PAYLOAD";
   return signature;
+}
+
+std::vector<HeaderField> WithoutUnsignedHeaders(const Request& request) {
+  const absl::StatusOr<SignatureV4> claimed =
+      request.Get("authorization").empty()
+          ? ParseQueryV4(request, ParseQuery(SplitTarget(request.target).query).value_or(Query()))
+          : ParseHeaderV4(request);
+  const bool stores = request.method == "PUT" || request.method == "POST";
+  std::vector<HeaderField> headers(request.headers.begin(), request.headers.end());
+  std::erase_if(headers, [&](const HeaderField& field) {
+    if (!claimed.ok() || !LacksSignature(field, *claimed)) return false;
+    const absl::string_view name = absl::StripPrefix(field.name, "x-amz-");
+    if (name == "security-token") return false;
+    if (name == "checksum-mode" || (absl::StartsWith(name, "meta") && !stores)) return true;
+    return absl::c_none_of(kIndispensablePrefixes,
+                           [&](absl::string_view one) { return absl::StartsWith(name, one); });
+  });
+  return headers;
 }
 
 std::string DeriveKeyV4(absl::string_view secret, const CredentialV4& credential) {
@@ -209,10 +249,12 @@ absl::Status VerifyV4(const Request& request, const SignatureV4& claimed, absl::
   std::string rest = "\n";
   AppendHeaders(request, claimed.signed_headers, rest);
   rest += claimed.payload_hash;
+  std::string canonical;
+  std::string hash;
   const auto fits = [&](absl::string_view path, absl::string_view query) {
-    const std::string hash = Sha256(absl::StrCat(request.method, "\n", path, "\n", query, rest));
-    return EqualSecrets(SignTextV4(key, kAlgorithm, claimed.time, claimed.credential.Scope(),
-                                   absl::BytesToHexString(hash)),
+    canonical = absl::StrCat(request.method, "\n", path, "\n", query, rest);
+    hash = absl::BytesToHexString(Sha256(canonical));
+    return EqualSecrets(SignTextV4(key, kAlgorithm, claimed.time, claimed.credential.Scope(), hash),
                         claimed.signature);
   };
   if (fits(target.path, QueryAsSent(target.query))) {
@@ -221,13 +263,26 @@ absl::Status VerifyV4(const Request& request, const SignatureV4& claimed, absl::
   // Decoded as target.h does it: what was signed must be what is done.
   ASSIGN_OR_RETURN(const std::string path, UriDecode(target.path, Plus::kIsSpace));
   // MinIO's Go client keeps the order of a repeated parameter's values.
-  for (const bool by_value : {true, false}) {
+  for (const bool by_value : {false, true}) {
     ASSIGN_OR_RETURN(const std::string query, QueryEncodedAgain(target.query, by_value));
     if (fits(UriEncode(path, Slash::kKept), query)) {
       return absl::OkStatus();
     }
   }
-  return MakeError(kSignatureDoesNotMatch, "the signature does not match; check the secret key");
+  return WithElement(WrongSignature(claimed.credential.access_key_id, claimed.signature,
+                                    absl::StrJoin({std::string(kAlgorithm), claimed.time,
+                                                   claimed.credential.Scope(), hash},
+                                                  "\n")),
+                     "CanonicalRequest", canonical);
+}
+
+absl::Status WrongSignature(absl::string_view access_key_id, absl::string_view signature,
+                            absl::string_view signed_text) {
+  absl::Status error =
+      MakeError(kSignatureDoesNotMatch, "the signature does not match; check the secret key");
+  error = WithElement(std::move(error), "AWSAccessKeyId", access_key_id);
+  error = WithElement(std::move(error), "SignatureProvided", signature);
+  return WithElement(std::move(error), "StringToSign", signed_text);
 }
 
 namespace {

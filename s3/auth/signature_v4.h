@@ -48,6 +48,13 @@ std::string DeriveKeyV4(absl::string_view secret, const CredentialV4& credential
 // path and the query as sent, or both in the one form that all should send.
 absl::Status VerifyV4(const Request& request, const SignatureV4& claimed, absl::string_view key);
 
+// The request's headers without those that are not signed and that it can do without. They then have no effect.
+std::vector<HeaderField> WithoutUnsignedHeaders(const Request& request);
+
+// kSignatureDoesNotMatch, with what the client needs to find its mistake.
+absl::Status WrongSignature(absl::string_view access_key_id, absl::string_view signature,
+                            absl::string_view signed_text);
+
 // The hex signature of `hash_lines` in one of V4's texts to sign: "ALGORITHM\nTIME\nSCOPE\nLINES".
 std::string SignTextV4(absl::string_view key, absl::string_view algorithm, absl::string_view time,
                        absl::string_view scope, absl::string_view lines);

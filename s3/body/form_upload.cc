@@ -54,7 +54,8 @@ absl::StatusOr<std::unique_ptr<FormUpload>> FormUpload::Open(const Request& requ
   const absl::string_view type = request.Get("content-type");
   const std::string boundary = Parameter(type, "boundary");
   if (!absl::StartsWithIgnoreCase(type, "multipart/form-data") || boundary.empty()) {
-    return MakeError(kMalformedForm, "a form must be multipart/form-data with a boundary");
+    return WithCause(
+        MakeError(kMalformedForm, "a form must be multipart/form-data with a boundary"), "no form");
   }
   auto form = absl::WrapUnique(new FormUpload(body, boundary));
   form->drains_ = true;

@@ -39,6 +39,21 @@ bool IsChecksumHeader(absl::string_view name) {
          name != "mode";
 }
 
+absl::Status WrongChecksum(const ErrorCode& code, ChecksumKind kind, const std::string& claimed,
+                           const std::string& computed) {
+  absl::Status error = MakeError(code, absl::StrCat("the body does not match its ",
+                                                    AlgorithmOfChecksumKind(kind), " checksum"));
+  if (absl::string_view(code.name) == kPayloadHashMismatch.name) {
+    error = WithElement(std::move(error), "ClientComputedContentSHA256",
+                        absl::BytesToHexString(claimed));
+    return WithElement(std::move(error), "S3ComputedContentSHA256",
+                       absl::BytesToHexString(computed));
+  }
+  error = WithElement(std::move(error), "ExpectedDigest", absl::Base64Escape(claimed));
+  error = WithElement(std::move(error), "CalculatedDigest", absl::Base64Escape(computed));
+  return kind == ChecksumKind::kMd5 ? error : WithCause(error, "wrong checksum");
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Payload>> Payload::Open(const Request& request,
@@ -128,8 +143,9 @@ absl::Status Payload::AddClaim(ChecksumKind kind, absl::string_view base64,
                                const ErrorCode& error) {
   Claim claim{kind, "", kBadDigest};
   if (!absl::Base64Unescape(base64, &claim.value) || claim.value.size() != ChecksumBytes(kind)) {
-    return MakeError(
-        error, absl::StrCat("invalid ", AlgorithmOfChecksumKind(kind), " checksum: ", base64));
+    return WithCause(MakeError(error, absl::StrCat("invalid ", AlgorithmOfChecksumKind(kind),
+                                                   " checksum: ", base64)),
+                     "invalid checksum");
   }
   Need(kind);
   claims_.push_back(std::move(claim));
@@ -190,8 +206,7 @@ absl::Status Payload::CheckEnd() {
   RETURN_IF_ERROR(ReadTrailers());
   for (const Claim& claim : claims_) {
     if (checksum(claim.kind) != claim.value) {
-      return MakeError(claim.error, absl::StrCat("the body does not match its ",
-                                                 AlgorithmOfChecksumKind(claim.kind), " checksum"));
+      return WrongChecksum(claim.error, claim.kind, claim.value, checksum(claim.kind));
     }
   }
   return absl::OkStatus();

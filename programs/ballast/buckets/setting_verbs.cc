@@ -541,7 +541,8 @@ absl::Status RunSet(BucketClient& bucket, const DocumentFlags& flags) {
   ASSIGN_OR_RETURN(const std::string text, client::ReadPolicyFile(flags.file));
   const absl::StatusOr<std::string> document = DocumentOfFile(flags.setting, text);
   if (!document.ok()) return client::Annotate(document.status(), flags.file + ": ");
-  return bucket.Replace(flags.setting.subresource, *document);
+  const absl::Status stored = bucket.Replace(flags.setting.subresource, *document);
+  return absl::IsInvalidArgument(stored) ? client::Annotate(stored, flags.file + ": ") : stored;
 }
 
 absl::Status RunUnset(BucketClient& bucket, const Setting& setting) {

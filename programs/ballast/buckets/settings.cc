@@ -371,6 +371,11 @@ absl::Status AddMember(const Node::Entry& member, pugi::xml_node parent) {
     return ProblemInLine(member.line, "a name consists of letters and digits, as in 'aws s3api'");
   }
   const absl::string_view within = parent.name();
+  // `mc` prints the names of its XML too, and null for an empty list.
+  if (absl::StartsWith(member.key, "XML") ||
+      (within == "CORSRule" && member.value->kind == Node::Kind::kNull)) {
+    return absl::OkStatus();
+  }
   if (member.key == "Prefix" && member.value->kind != Node::Kind::kScalar) {
     return ProblemInLine(member.line, "a prefix is a string");
   }
@@ -424,8 +429,24 @@ absl::StatusOr<std::string> DocumentOfFile(const Setting& setting, const std::st
   if (top->entries.size() == 1 && top->entries[0].key == setting.root) {
     top = top->entries[0].value.get();
   }
+  // So does `mc --json`, beside its status.
+  if (const auto& entries = top->entries;
+      std::ranges::contains(entries, "status", &Node::Entry::key)) {
+    for (const Node::Entry& entry : entries) {
+      if (entry.key == "config" || entry.key == "cors") top = entry.value.get();
+    }
+  }
+  pugi::xml_node root = s3::AddRoot(document, setting.root);
+  const absl::string_view name = setting.name;
+  if (top->kind == Node::Kind::kList && (name == "cors" || name == "lifecycle")) {
+    // Amazon's console shows only the rules.
+    for (const auto& rule : top->items) {
+      RETURN_IF_ERROR(FillElement(*rule, root.append_child(name == "cors" ? "CORSRule" : "Rule")));
+    }
+    return s3::ToText(document);
+  }
   if (top->kind != Node::Kind::kMap) return ProblemInLine(top->line, "expected a JSON object");
-  RETURN_IF_ERROR(FillElement(*top, s3::AddRoot(document, setting.root)));
+  RETURN_IF_ERROR(FillElement(*top, root));
   return s3::ToText(document);
 }
 

@@ -34,6 +34,16 @@ absl::string_view WithoutQuotes(absl::string_view value) {
   return quoted ? value.substr(1, value.size() - 2) : value;
 }
 
+// MinIO takes a comment as part of the value. That is an error in most, but valid in a credential.
+absl::string_view WithoutComment(absl::string_view name, absl::string_view value) {
+  for (const absl::string_view word : {"KEY", "PASSWORD", "SECRET", "TOKEN", "USER"}) {
+    if (absl::StrContains(name, word)) return value;
+  }
+  const size_t after_quotes = value.find_first_of("\"'") == 0 ? value.find(value.front(), 1) : 0;
+  const size_t comment = std::min(value.find(" #", after_quotes), value.find("\t#", after_quotes));
+  return absl::StripTrailingAsciiWhitespace(value.substr(0, comment));
+}
+
 // The content of a MINIO_CONFIG_ENV_FILE: lines of NAME=VALUE, with an optional "export" and quotes around
 // the value, and comments. INVALID_ARGUMENT names the line and quotes nothing. Pure.
 absl::StatusOr<Variables> ParseVariableFile(absl::string_view text) {
@@ -49,7 +59,8 @@ absl::StatusOr<Variables> ParseVariableFile(absl::string_view text) {
     if (equals == absl::string_view::npos || !IsVariableName(name)) {
       return absl::InvalidArgumentError(absl::StrCat("line ", number, " is not NAME=VALUE"));
     }
-    variables[std::string(name)] = std::string(WithoutQuotes(line.substr(equals + 1)));
+    variables[std::string(name)] =
+        std::string(WithoutQuotes(WithoutComment(name, line.substr(equals + 1))));
   }
   return variables;
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/api/access/permissions.h"
 
-#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 #include <vector>
@@ -146,7 +145,8 @@ iam::Decision DecideListing(const Call& call, const ObjectTarget& target) {
 absl::Status CheckMayLearn(const Call& call, const iam::Action& action, const ObjectTarget& target,
                            bool missing) {
   const iam::Decision decision = EvaluateFor(call, Question(call, action, target));
-  if (decision.forbidden() || call.principal.acts_as_in_minio() || (decision.allowed && !missing))
+  if (decision.forbidden() || call.principal.acts_as_in_minio() ||
+      (decision.allowed && (!missing || call.dialect->readers_see_missing_keys)))
     return DenialOf(call.principal, decision);
   const iam::Decision listing = DecideListing(call, target);
   if (listing.allowed || call.principal.anonymous()) return DenialOf(call.principal, listing);
@@ -325,7 +325,8 @@ absl::Status AuthorizeOperation(Call& call, bool per_entry) {
   if (call.action.name == "s3:ListAllMyBuckets" && ListsAsMinio(call.principal))
     return absl::OkStatus();
   call.checks_object = iam::DependsOnObject(call.principal, call.action, access);
-  if (call.checks_object || (per_entry && iam::InvolvesPolicy(call.principal, access)))
+  if (call.checks_object || (per_entry && iam::InvolvesPolicy(call.principal, access)) ||
+      (call.subresource == "delete" && call.dialect->denies_deletions_by_entry))
     return absl::OkStatus();
   return Check(call, call.action, {call.bucket, RequestedKey(call), call.version_id()});
 }
@@ -354,7 +355,7 @@ absl::Status AddObjectAccess(Call& call, client::MetadataPairs& metadata) {
       !RequestedTags(call).empty()) {
     RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectTagging"));
   }
-  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
+  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, InitialAcl(call));
   if (call.arguments.Has(param::kImportedOwner) &&
       (!acl.has_value() || call.principal.acts_as_in_minio())) {
     return MakeError(kAccessDenied,
@@ -471,21 +472,6 @@ bool IsCallersBucket(const Call& call, const Bucket& bucket) {
 
 namespace {
 
-// See programs/ballastd/FORMATS.md. A damaged record opens nothing.
-absl::StatusOr<bool> ReplacesMinio(client::Client& client) {
-  const client::Records records(client, "start");
-  const absl::StatusOr<client::Records::Record> root = records.Read("root_key");
-  if (root.ok()) {
-    const auto fields = nlohmann::json::parse(root->text, nullptr, /*allow_exceptions=*/false);
-    if (!fields.is_object() || fields.contains("id")) return true;
-  }
-  absl::Status status = root.status();
-  if (status.ok() || absl::IsNotFound(status)) status = records.Read("minio_conversion").status();
-  if (absl::IsNotFound(status)) return false;
-  if (status.ok() || client::IsUnreadableRecord(status)) return true;
-  return status;
-}
-
 // This shows what the caller means, and gives no right: whoever may set an ACL may set a policy.
 bool IsFromBallast(const Call& call) {
   const Request& request = call.received;
@@ -502,10 +488,15 @@ bool IsFromBallast(const Call& call) {
 absl::StatusOr<bool> ExpectsMinio(const Call& call) {
   if ((!call.principal.is_store() && !call.principal.minio_rules) || IsFromBallast(call))
     return false;
-  return ReplacesMinio(call.client);
+  return call.buckets.ReplacesMinio();
 }
 
 }  // namespace
+
+absl::StatusOr<std::optional<RequestedAcl>> InitialAcl(const Call& call) {
+  const auto acl = ParseAclHeaders(call.request);
+  return call.dialect->ignores_invalid_acls ? acl.value_or(std::nullopt) : acl;
+}
 
 absl::StatusOr<bool> IgnoresInitialAcl(const Call& call, const RequestedAcl& acl) {
   if (call.principal.acts_as_in_minio()) return true;

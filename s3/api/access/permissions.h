@@ -80,6 +80,9 @@ absl::Status DenialOf(const iam::Principal& principal, const iam::Decision& deci
 // sees the caller's buckets, and is denied if there is none.
 absl::StatusOr<std::vector<Bucket>> VisibleBuckets(const Call& call, std::vector<Bucket> buckets);
 
+// The ACL that comes with a new object or bucket, if any.
+absl::StatusOr<std::optional<RequestedAcl>> InitialAcl(const Call& call);
+
 // MinIO has no ACLs, and its applications send them all the same. In a store that has MinIO's root key or was converted
 // from its disks, the store's own keys are that root and its service accounts. Their ACLs then grant nothing, unless
 // one of Ballast's own programs sends them. Failure: the client's.

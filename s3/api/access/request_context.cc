@@ -30,8 +30,8 @@ void AddSignatureKeys(const Call& call, iam::Context& context) {
       static_cast<int64_t>(call.begun_unix_ms) - absl::ToUnixMillis(call.caller.signed_at);
   context["s3:signatureage"] = {absl::StrCat(std::max<int64_t>(age_ms, 0))};
   const absl::string_view hash = call.received.Get(param::kContentSha256.name);
-  context["s3:x-amz-content-sha256"] = {call.caller.chunks.has_value() ? std::string(hash)
-                                                                       : "UNSIGNED-PAYLOAD"};
+  context["s3:x-amz-content-sha256"] = {
+      call.caller.chunks.has_value() && !hash.empty() ? std::string(hash) : "UNSIGNED-PAYLOAD"};
 }
 
 void AddClientKeys(const Request& request, iam::Context& context) {
@@ -83,8 +83,12 @@ iam::Context ContextOf(const Call& call) {
       source.ok()) {
     const absl::StatusOr<Bucket> bucket =
         FindReadable(call.buckets, source->bucket, Freshness::kRecent);
+    const std::string key =
+        bucket.ok()
+            ? ResolveKey(*call.dialect, call.client, *bucket, source->key).value_or(source->key)
+            : source->key;
     context["s3:x-amz-copy-source"] = {
-        absl::StrCat(bucket.ok() ? bucket->name : source->bucket, "/", source->key)};
+        absl::StrCat(bucket.ok() ? bucket->name : source->bucket, "/", key)};
   }
   AddLockKeys(RequestedLock(call).value_or(v1::ObjectLock()), call.begun_unix_ms, context);
   if (call.action.name == "s3:PutObject") {

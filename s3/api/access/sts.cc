@@ -48,6 +48,13 @@ pugi::xml_node AddStsRoot(pugi::xml_document& document, const char* name) {
   return root;
 }
 
+absl::Status SendStsResponse(pugi::xml_document& document, Response& response) {
+  AddText(document.document_element().append_child("ResponseMetadata"), "RequestId",
+          response.FindHeader("x-amz-request-id"));
+  response.AddHeader("Content-Type", "application/xml");
+  return response.Send(200, ToText(document));
+}
+
 std::string TagParameter(size_t number, absl::string_view part) {
   return absl::StrCat("Tags.member.", number, ".", part);
 }
@@ -154,7 +161,7 @@ absl::Status AssumeRole(Call& call) {
   pugi::xml_document document;
   AddSession(AddStsRoot(document, "AssumeRoleResponse").append_child("AssumeRoleResult"), session,
              issued, call.principal.account);
-  return SendXml(call, ToText(document));
+  return SendStsResponse(document, call.response);
 }
 
 absl::Status AuthorizeLogin(absl::string_view action, const iam::Principal& subject,
@@ -201,8 +208,7 @@ absl::Status AssumeRoleWithWebIdentity(const Request& request, const Query& give
   AddText(result, "SubjectFromWebIdentityToken", subject.identity.subject);
   AddText(result, "Provider", oidc::TextOf(token.claims, "iss"));
   AddText(result, "Audience", provider.client_id);
-  response.AddHeader("Content-Type", "application/xml");
-  return response.Send(200, ToText(document));
+  return SendStsResponse(document, response);
 }
 
 absl::Status AssumeRoleWithLdapIdentity(const Request& request, const Query& given, absl::Time now,
@@ -231,8 +237,7 @@ absl::Status AssumeRoleWithLdapIdentity(const Request& request, const Query& giv
   AddSession(AddStsRoot(document, "AssumeRoleWithLDAPIdentityResponse")
                  .append_child("AssumeRoleWithLDAPIdentityResult"),
              session, issued, principal.account);
-  response.AddHeader("Content-Type", "application/xml");
-  return response.Send(200, ToText(document));
+  return SendStsResponse(document, response);
 }
 
 absl::Status GetCallerIdentity(const iam::Principal& principal, Response& response) {
@@ -246,8 +251,7 @@ absl::Status GetCallerIdentity(const iam::Principal& principal, Response& respon
   AddText(result, "UserId",
           principal.in_session ? absl::StrCat(account, ":", principal.session_id) : account);
   AddText(result, "Account", account);
-  response.AddHeader("Content-Type", "application/xml");
-  return response.Send(200, ToText(document));
+  return SendStsResponse(document, response);
 }
 
 std::string StsErrorDocument(const S3Error& error, absl::string_view message,

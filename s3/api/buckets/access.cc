@@ -50,10 +50,11 @@ absl::StatusOr<iam::Grants> AcceptAcls(Call& call, const std::vector<RequestedAc
 
 absl::Status SendAcl(Call& call, absl::string_view owner, iam::Grants grants) {
   for (iam::Grant& grant : grants) grant.grantee = call.rights.ShownAccount(grant.grantee);
-  return SendXml(
-      call, AclDocument(call.rights.ShownAccount(owner), grants, [&](absl::string_view account) {
-        return call.rights.DisplayName(account);
-      }));
+  return SendXml(call,
+                 AclDocument(
+                     call.rights.ShownAccount(owner), grants,
+                     [&](absl::string_view account) { return call.rights.DisplayName(account); },
+                     call.dialect->has_redundant_elements));
 }
 
 // `change` checks the record that it changes, so concurrent settings cannot contradict each other.
@@ -148,7 +149,7 @@ absl::Status GetBucketPolicy(Call& call) {
 
 absl::Status PutBucketPolicy(Call& call) {
   ASSIGN_OR_RETURN(const std::string text, ReadDocument(call, kXmlBytesMax));
-  if (text.empty()) return MakeError(kMalformedPolicy, "the policy is empty");
+  if (text.empty()) return WithCause(MakeError(kMalformedPolicy, "the policy is empty"), "no body");
   const absl::string_view scope = call.arguments.Text(param::kPolicyScope);
   // It outlasts this policy, and so could weaken one that somebody else sets later.
   if (scope == "anonymous" && (!call.principal.is_store() || call.principal.narrowed())) {

@@ -97,7 +97,7 @@ absl::StatusOr<Bucket> CreateRequestedFork(Call& call, const Bucket& fresh) {
 }  // namespace
 
 absl::Status CreateBucket(Call& call) {
-  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
+  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, InitialAcl(call));
   const std::string account(iam::OwnerOfNewBucket(call.principal));
   Bucket fresh;
   fresh.name = call.name.bucket;
@@ -115,12 +115,16 @@ absl::Status CreateBucket(Call& call) {
   }
   RETURN_IF_ERROR(AuthorizeBucketSettings(call, fresh));
   fresh.created_unix_ms = NowUnixMs();
+  fresh.from_minio = call.arguments.Has(param::kFromMinio);
   const bool forks =
       call.arguments.Has(param::kForkSource) || call.arguments.Has(param::kForkSnapshot);
   ASSIGN_OR_RETURN(const Bucket bucket,
                    forks ? CreateRequestedFork(call, fresh) : call.buckets.FindOrCreate(fresh));
   if (!IsCallersBucket(call, bucket) && OwnerOf(bucket) != account) {
     return MakeError(kBucketAlreadyExists, "the bucket exists and belongs to another account");
+  }
+  if (call.dialect->refuses_existing_bucket && bucket.created_unix_ms != fresh.created_unix_ms) {
+    return MakeError(kBucketAlreadyOwned, "you own a bucket with this name already");
   }
   if (!fresh.ownership.empty() && bucket.ownership != fresh.ownership) {
     return MakeError(kBucketAlreadyOwned, "the bucket exists with another ownership setting");
@@ -137,6 +141,9 @@ absl::Status CreateBucket(Call& call) {
 }
 
 absl::Status DeleteBucket(Call& call) {
+  if (call.arguments.Text(param::kForceDelete) == "true" && call.bucket.through == nullptr) {
+    RETURN_IF_ERROR(Purge(call));
+  }
   RETURN_IF_ERROR(call.bucket.through == nullptr ? call.buckets.Delete(call.name.bucket)
                                                  : DeleteView(call));
   return call.response.Send(204);
@@ -145,6 +152,7 @@ absl::Status DeleteBucket(Call& call) {
 absl::Status HeadBucket(Call& call) {
   RETURN_IF_ERROR(CheckNotDenied(call, "s3:HeadBucket", {call.bucket, ""}));
   call.response.AddHeader("x-amz-bucket-region", call.options.region);
+  call.response.AddHeader("Content-Type", "application/xml");
   if (const std::optional<Fork> fork = ForkOf(call.bucket).value_or(std::nullopt))
     call.response.AddHeader(param::kForkSource.name, fork->of.bucket);
   if (const View* const view = call.bucket.through.get(); view != nullptr) {
@@ -187,7 +195,8 @@ absl::Status PutBucketSetting(Call& call) {
 
 absl::Status DeleteBucketSetting(Call& call) {
   RETURN_IF_ERROR(StoreSetting(call, setting::RowOf(call.subresource).text(), ""));
-  return call.response.Send(204);
+  return call.response.Send(call.subresource == "website" ? call.dialect->website_deletion_status
+                                                          : 204);
 }
 
 absl::Status DeleteBucketCors(Call& call) {
@@ -203,7 +212,9 @@ absl::Status GetBucketLifecycle(Call& call) {
 absl::Status PutBucketLifecycle(Call& call) {
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "LifecycleConfiguration"));
-  RETURN_IF_ERROR(CheckLifecycle(document.document_element(), call.bucket.lifecycle));
+  const pugi::xml_node root = document.document_element();
+  const absl::Status valid = CheckLifecycle(root, call.bucket.lifecycle);
+  RETURN_IF_ERROR(root.child("Rule") ? valid : WithCause(valid, "no rule"));
   AddTransitionMinimum(call, call.arguments.Text(param::kTransitionMinimum));
   return StoreLifecycle(call, text, 200);
 }

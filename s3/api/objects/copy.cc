@@ -30,6 +30,7 @@
 #include "s3/api/objects/encryption.h"
 #include "s3/api/objects/multipart.h"
 #include "s3/api/objects/put.h"
+#include "s3/api/objects/replicas.h"
 #include "s3/api/objects/versions.h"
 #include "s3/body/md5.h"
 
@@ -61,11 +62,11 @@ absl::StatusOr<CopySource> AuthorizeSource(Call& call) {
   CopySource source;
   ASSIGN_OR_RETURN(const ObjectName name,
                    ParseCopySource(call.arguments.Text(param::kCopySource), &source.version_id));
-  source.name = name.key;
   ASSIGN_OR_RETURN(source.bucket, FindReadable(call.buckets, name.bucket, Freshness::kRecent));
   if (ShowsSnapshot(source.bucket)) {  // which may just have been removed
     ASSIGN_OR_RETURN(source.bucket, FindReadable(call.buckets, name.bucket, Freshness::kCurrent));
   }
+  ASSIGN_OR_RETURN(source.name, ResolveKey(*call.dialect, call.client, source.bucket, name.key));
   RETURN_IF_ERROR(Authorize(call, "s3:GetObject", {source.bucket, source.name, source.version_id}));
   RETURN_IF_ERROR(CheckExpectedOwner(call.arguments, param::kExpectedSourceOwner, source.bucket));
   return source;
@@ -78,16 +79,32 @@ struct FoundSource {
   uint32_t stored_metadata_checksum = 0;  // `object` has the decrypted checksums instead
 };
 
+absl::Status ExplainMissingSource(Call& call, const CopySource& source,
+                                  const absl::Status& status) {
+  const bool is_marker = client::DeleteMarkerOf(status).has_value();
+  if (is_marker && source.bucket.through == nullptr) {
+    call.response.AddHeader("x-amz-delete-marker", "true");
+    if (!source.version_id.has_value()) FindCurrentMarker(call, source.key());
+    AddVersionId(call, *client::DeleteMarkerOf(status));
+  }
+  if (!source.version_id.has_value()) return ToS3(status);
+  if (is_marker) {
+    return WithCause(MakeError(kInvalidRequest, "the source of a copy must not be a delete marker"),
+                     "source is a marker");
+  }
+  const bool names_object = *source.version_id == 0 && source.bucket.versioning.empty() &&
+                            !call.dialect->null_is_a_version;
+  return names_object ? ToS3(status)
+                      : MakeError(kNoSuchVersion, "the version of the source does not exist");
+}
+
 absl::StatusOr<FoundSource> FindSource(Call& call, const CopySource& source) {
   auto object =
       client::Versions(call.client).Stat(source.key(), source.version_id, AsOfOf(source.bucket));
-  if (source.version_id.has_value() && ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) {
-    if (client::DeleteMarkerOf(object.status()).has_value()) {
-      return MakeError(kInvalidRequest, "the source of a copy must not be a delete marker");
-    }
-    if (!source.bucket.versioning.empty() || *source.version_id != 0) {
-      return MakeError(kNoSuchVersion, "the version of the source does not exist");
-    }
+  if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) {
+    const absl::Status missing = ExplainMissingSource(call, source, object.status());
+    return WithElement(WithElement(missing, "Key", source.name), "BucketName",
+                       RequestedNameOf(source.bucket));
   }
   RETURN_IF_ERROR(object.status());
   RETURN_IF_ERROR(
@@ -108,7 +125,9 @@ bool KeepsStoredBytes(const FoundSource& source, const std::optional<DataKey>& k
 }
 
 void AddSourceVersionId(Call& call, const v1::ObjectInfo& source) {
-  if (source.version_id() == 0) return;
+  if (source.version_id() == 0 &&
+      VersionOfCopySource(call.arguments.Text(param::kCopySource)).empty())
+    return;
   call.response.AddHeader("x-amz-copy-source-version-id", VersionIdOf(source));
 }
 
@@ -225,6 +244,7 @@ absl::Status SendCopyResult(Call& call, const char* element, const v1::ObjectInf
                             bool with_type) {
   pugi::xml_document document;
   const pugi::xml_node root = AddRoot(document, element);
+  call.response.AddHeader("ETag", Quoted(EtagOf(object)));
   AddText(root, "ETag", Quoted(EtagOf(object)));
   AddText(root, "LastModified", ListedDate(NowUnixMs()));
   AddChecksums(root, ChecksumsOf(object), with_type ? ChecksumTypeOf(object) : "");
@@ -358,7 +378,6 @@ absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const FoundSource& so
     }
     RETURN_IF_ERROR(CopyThroughEndpoint(call, source, {}, target, put, store));
   }
-  AddSourceVersionId(call, object);
   return WrittenObject(put.metadata, stored.size_bytes, stored.version_id);
 }
 
@@ -432,12 +451,12 @@ absl::Status CopyObject(Call& call) {
   const bool onto_itself = from.key() == call.key() && from.bucket.through == nullptr && !locks &&
                            call.bucket.versioning != kVersioningEnabled &&
                            (!from.version_id.has_value() || (unversioned && *from.version_id == 0));
-  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
+  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, InitialAcl(call));
   const bool names_acl = acl.has_value();
   // rclone asks for the storage class that the object has.
-  if (onto_itself && unversioned && requested.remove_prefixes.empty() &&
-      requested.metadata.empty() && !kind.has_value() && !key.has_value() &&
-      !call.arguments.Has(param::kSseSourceKey) && !names_acl &&
+  if (onto_itself && unversioned && !from.version_id.has_value() &&
+      requested.remove_prefixes.empty() && requested.metadata.empty() && !kind.has_value() &&
+      !key.has_value() && !call.arguments.Has(param::kSseSourceKey) && !names_acl &&
       !call.arguments.Has(param::kStorageClass)) {
     return MakeError(kInvalidRequest, "a copy of an object onto itself must change its metadata");
   }
@@ -449,6 +468,12 @@ absl::Status CopyObject(Call& call) {
     }
     client::MetadataUpdate changes = requested;
     RETURN_IF_ERROR(KeepAcl(call, source.object, changes.metadata));
+    if (const absl::string_view kept = MetadataOf(source.object, kStorageClassEntry);
+        call.dialect->copies_storage_class && !kept.empty() &&
+        !call.arguments.Has(param::kStorageClass) && call.bucket.storage_class.empty() &&
+        call.arguments.Text(param::kMetadataDirective) != "REPLACE") {
+      SetEntry(changes.metadata, kStorageClassEntry, kept);
+    }
     if (StaysPrivate(from.bucket.promoted, source.object) &&
         absl::c_none_of(changes.metadata, [](const auto& one) { return one.first == kAclName; })) {
       changes.metadata.emplace_back(kAclName, kPrivate);
@@ -467,6 +492,7 @@ absl::Status CopyObject(Call& call) {
       copy = CopyToNewObject(call, source, changes, {key, kind}, onto_itself);
     }
     RETURN_IF_ERROR(copy.status());
+    AddSourceVersionId(call, source.object);
     AddVersionId(call, copy->version_id());
     if (key.has_value()) DescribeEncryption(call, key->envelope);
     AddExpiration(call, call.name.key, *copy);

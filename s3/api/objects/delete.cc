@@ -72,24 +72,6 @@ absl::Status DeletePurged(Call& call, const PurgedEntries& entries) {
   return absl::OkStatus();
 }
 
-// DeleteObject with MinIO's x-minio-force-delete: removes all versions of the key and of the keys below "KEY/".
-// Deletes nothing unless the caller may delete each of them and the bucket has no object lock.
-absl::Status PurgePrefix(Call& call) {
-  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
-  if (!bucket.object_lock.empty())
-    return MakeError(kInvalidRequest, "a bucket with object lock cannot be purged");
-  RETURN_IF_ERROR(CheckNoSnapshots(bucket, "it cannot be purged"));
-  const auto authorize = [&](const PurgedEntries& page) {
-    return AuthorizePurge(call, bucket, page);
-  };
-  RETURN_IF_ERROR(ForEachPurgedPage(call, authorize));
-  RETURN_IF_ERROR(ForEachPurgedPage(call, [&](const PurgedEntries& page) -> absl::Status {
-    RETURN_IF_ERROR(authorize(page));  // it may have new keys
-    return DeletePurged(call, page);
-  }));
-  return call.response.Send(204);
-}
-
 constexpr size_t kDeletedMax = 1000;
 
 // The conditions on one object, from headers or from the document of DeleteObjects.
@@ -116,10 +98,23 @@ Deleted IgnoreMissing(Deleted deleted) {
   return deleted;
 }
 
+// Likewise. If the key was left with its delete marker, the result names that.
+Deleted ResultOf(Call& call, const client::Deletion& deletion, Deleted deleted) {
+  const bool may_have_marker =
+      !deleted.ok() && !deletion.version_id.has_value() && !call.bucket.versioning.empty();
+  deleted = IgnoreMissing(std::move(deleted));
+  if (!deleted.ok() || !may_have_marker) return deleted;
+  if (const std::optional<uint64_t> marker = FindCurrentMarker(call, deletion.key)) {
+    deleted->set_delete_marker(true);
+    deleted->set_version_id(*marker);
+  }
+  return deleted;
+}
+
 absl::StatusOr<client::Deletion> Prepare(Call& call, absl::string_view key,
                                          std::optional<uint64_t> version_id) {
   client::Deletion deletion{absl::StrCat(KeyPrefixOf(call.name.bucket), key), version_id};
-  deletion.mark_missing = !version_id.has_value();
+  deletion.mark_missing = !version_id.has_value() && call.dialect->marks_missing_keys;
   if (version_id.has_value()) {
     ASSIGN_OR_RETURN(deletion.bypass_governance, BypassesGovernance(call, key, version_id));
   }
@@ -188,7 +183,8 @@ absl::StatusOr<Deletion> ParseDeletion(pugi::xml_node object) {
   return deletion;
 }
 
-absl::StatusOr<client::Deletion> AuthorizeEntry(Call& call, const Deletion& deletion) {
+absl::StatusOr<client::Deletion> AuthorizeEntry(Call& call, Deletion& deletion) {
+  ASSIGN_OR_RETURN(deletion.key, ResolveKey(*call.dialect, call.client, call.bucket, deletion.key));
   RETURN_IF_ERROR(CheckVersion(deletion.version));
   const std::optional<uint64_t> version_id = RememberVersionId(call, deletion.version);
   RETURN_IF_ERROR(Authorize(call, "s3:DeleteObject", {call.bucket, deletion.key, version_id}));
@@ -214,7 +210,8 @@ void DeleteAll(Call& call, std::vector<Deletion>& deletions) {
     }
   }
   const auto results = client::Versions(call.client).DeleteAll(batch, GuardOf(call));
-  for (size_t i = 0; i < batched.size(); ++i) batched[i]->result = IgnoreMissing(results[i]);
+  for (size_t i = 0; i < batched.size(); ++i)
+    batched[i]->result = ResultOf(call, batch[i], results[i]);
 }
 
 absl::StatusOr<std::vector<Deletion>> ReadDeletions(Call& call, bool& quiet) {
@@ -244,6 +241,22 @@ absl::StatusOr<std::vector<Deletion>> ReadDeletions(Call& call, bool& quiet) {
 
 }  // namespace
 
+absl::Status Purge(Call& call) {
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
+  if (!bucket.object_lock.empty())
+    return WithCause(MakeError(kInvalidRequest, "a bucket with object lock cannot be purged"),
+                     "locked purge");
+  RETURN_IF_ERROR(CheckNoSnapshots(bucket, "it cannot be purged"));
+  const auto authorize = [&](const PurgedEntries& page) {
+    return AuthorizePurge(call, bucket, page);
+  };
+  RETURN_IF_ERROR(ForEachPurgedPage(call, authorize));
+  return ForEachPurgedPage(call, [&](const PurgedEntries& page) -> absl::Status {
+    RETURN_IF_ERROR(authorize(page));  // it may have new keys
+    return DeletePurged(call, page);
+  });
+}
+
 absl::Status DeleteObject(Call& call) {
   const DeleteConditions conditions{"", call.arguments.Number(param::kIfMatchSize),
                                     call.arguments.Date(param::kIfMatchModified)};
@@ -251,8 +264,10 @@ absl::Status DeleteObject(Call& call) {
     const bool restricted =
         !conditions.empty() || HasWriteConditions(call) || call.version_id().has_value() ||
         call.arguments.Has(param::kImportedTime) || call.arguments.Has(param::kIfNewest);
-    return restricted ? MakeError(kInvalidRequest, "a purge takes no version, condition or time")
-                      : PurgePrefix(call);
+    if (restricted)
+      return MakeError(kInvalidRequest, "a purge takes no version, condition or time");
+    RETURN_IF_ERROR(Purge(call));
+    return call.response.Send(204);
   }
   ASSIGN_OR_RETURN(client::Deletion deletion, Prepare(call, call.name.key, call.version_id()));
   ASSIGN_OR_RETURN(deletion.new_version, NewVersionOf(call, call.name.key));
@@ -268,14 +283,14 @@ absl::Status DeleteObject(Call& call) {
   ASSIGN_OR_RETURN(
       const v1::DeleteObjectResponse deleted,
       conditions.empty() && !HasWriteConditions(call)
-          ? IgnoreMissing(client::Versions(call.client).Delete(deletion, GuardOf(call)))
+          ? ResultOf(call, deletion, client::Versions(call.client).Delete(deletion, GuardOf(call)))
           : DeleteIf(call, deletion, conditions));
   if (deleted.delete_marker()) call.response.AddHeader("x-amz-delete-marker", "true");
-  if (deleted.delete_marker() ||
-      (deletion.version_id.has_value() && !call.bucket.versioning.empty())) {
-    call.response.AddHeader(
-        "x-amz-version-id",
-        KnownVersionId(call, deletion.version_id.value_or(deleted.version_id())));
+  const uint64_t version_id = deletion.version_id.value_or(deleted.version_id());
+  const bool names_version = deleted.delete_marker() ||
+                             (deletion.version_id.has_value() && !call.bucket.versioning.empty());
+  if (names_version && (version_id != 0 || NamesNullVersion(call))) {
+    call.response.AddHeader("x-amz-version-id", KnownVersionId(call, version_id));
   }
   return call.response.Send(204);
 }

@@ -82,16 +82,30 @@ absl::StatusOr<std::string> VeeamFile(Call& call) {
   return ToText(document);
 }
 
-constexpr uint64_t kAttributePartsMax = 1000;
 constexpr absl::string_view kOverridable[] = {"cache-control",    "content-disposition",
                                               "content-encoding", "content-language",
                                               "content-type",     "expires"};
 
+void AddValidators(Call& call, const v1::ObjectInfo& object) {
+  call.response.AddHeader("ETag", Quoted(EtagOf(object)));
+  call.response.AddHeader("Last-Modified", HttpDate(object.modified_unix_ms()));
+}
+
+bool IsReversedRange(absl::string_view header) {
+  const std::pair<absl::string_view, absl::string_view> ends =
+      absl::StrSplit(absl::StripPrefix(header, "bytes="), absl::MaxSplits('-', 1));
+  uint64_t first = 0;
+  uint64_t last = 0;
+  return absl::SimpleAtoi(ends.first, &first) && absl::SimpleAtoi(ends.second, &last) &&
+         last < first;
+}
+
 absl::Status CheckReadConditions(Call& call, const v1::ObjectInfo& object) {
   absl::Status status = CheckConditions(call.request, object, /*is_read=*/true);
   if (status.ok()) return status;
-  call.response.AddHeader("ETag", Quoted(EtagOf(object)));
-  call.response.AddHeader("Last-Modified", HttpDate(object.modified_unix_ms()));
+  AddValidators(call, object);
+  if (!call.bucket.versioning.empty())
+    call.response.AddHeader(kVersionIdHeader, VersionIdOf(object));
   if (ErrorOf(status).name != kNotModified.name) return status;
   // A cache refreshes its entry from these.
   for (const absl::string_view name : {"cache-control", "expires"}) {
@@ -157,13 +171,9 @@ class ObjectResponse {
     ASSIGN_OR_RETURN(key_, AdmitRead(call_, object_, use));
     if (part_.has_value()) {
       ASSIGN_OR_RETURN(range_, PartRange(object, call_.arguments.Text(param::kPartNumber)));
+      is_partial_ = call_.dialect->every_object_has_parts;
     } else if (MatchesIfRange(call_.arguments.Text(param::kIfRange), object)) {
-      const auto parsed = ParseRange(call_.arguments.Text(param::kRange), size_);
-      if (!parsed.ok()) {
-        call_.response.AddHeader("Content-Range", absl::StrCat("bytes */", size_));
-        return parsed.status();
-      }
-      range_ = *parsed;
+      return SelectRange(call_.arguments.Text(param::kRange));
     }
     return absl::OkStatus();
   }
@@ -201,6 +211,7 @@ class ObjectResponse {
     // Clients verify what they receive, so a range must not carry the object's checksum.
     const bool checksums =
         absl::EqualsIgnoreCase(call_.arguments.Text(param::kChecksumMode), "ENABLED");
+    response.RemoveHeader("Accept-Ranges");
     DescribeObject(object_, checksums && !range_.has_value(), overridden, response);
     const ObjectTarget target{call_.bucket, call_.name.key, call_.version_id(), &object_};
     if (!MetadataOf(object_, kTaggingName).empty() &&
@@ -216,15 +227,34 @@ class ObjectResponse {
       response.AddHeader(kCiphertextHeader, EncodeCiphertextEntries(object_));
     }
     if (part_.has_value()) DescribePart(checksums && range_.has_value());
-    if (!range_.has_value()) return response.Begin(200, size_);
-    const uint64_t length = *range_->length_bytes;
-    response.AddHeader("Content-Range",
-                       absl::StrCat("bytes ", range_->offset_bytes, "-",
-                                    range_->offset_bytes + length - 1, "/", size_));
+    if (!range_.has_value() && !is_partial_) return response.Begin(200, size_);
+    const uint64_t first = range_.has_value() ? range_->offset_bytes : 0;
+    const uint64_t length = range_.has_value() ? *range_->length_bytes : size_;
+    response.AddHeader(
+        "Content-Range",
+        absl::StrCat("bytes ", first, "-", static_cast<int64_t>(first + length) - 1, "/", size_));
     return response.Begin(206, length);
   }
 
  private:
+  absl::Status SelectRange(absl::string_view header) {
+    auto parsed = ParseRange(header, size_);
+    const Dialect& dialect = *call_.dialect;
+    if (dialect.refuses_reversed_ranges && IsReversedRange(header)) {
+      parsed = MakeError(kInvalidRange, "the range ends before it begins");
+    }
+    is_partial_ = dialect.has_suffix_of_empty_objects && size_ == 0 &&
+                  absl::StartsWith(header, "bytes=-") &&
+                  ParseRange(header, 1).value_or(std::nullopt).has_value();
+    if (parsed.ok() || is_partial_) {
+      range_ = parsed.value_or(std::nullopt);
+      return absl::OkStatus();
+    }
+    call_.response.AddHeader("Content-Range", absl::StrCat("bytes */", size_));
+    AddValidators(call_, object_);
+    return WithElement(parsed.status(), "ActualObjectSize", absl::StrCat(size_));
+  }
+
   void DescribePart(bool checksums) {
     if (const absl::string_view parts = MetadataOf(object_, kPartsName); !parts.empty()) {
       call_.response.AddHeader("x-amz-mp-parts-count", parts);
@@ -241,22 +271,24 @@ class ObjectResponse {
   v1::ObjectInfo object_;
   uint64_t size_ = 0;  // of what is sent, as is range_
   std::optional<client::ByteRange> range_;
+  bool is_partial_ = false;  // it is sent as a range even without range_
   std::optional<DataKey> key_;
   std::unique_ptr<crypto::Decryptor> decryptor_;
 };
 
 void AddObjectParts(const Call& call, const v1::ObjectInfo& object, pugi::xml_node root) {
   const absl::string_view count = MetadataOf(object, kPartsName);
-  if (count.empty()) return;
-  const std::vector<uint64_t> sizes = PartSizesOf(object);
+  if (count.empty() && !call.dialect->every_object_has_parts) return;
+  const std::vector<uint64_t> sizes =
+      count.empty() ? std::vector{PlainSizeOf(object)} : PartSizesOf(object);
+  const uint64_t most = call.dialect->parts_per_page;
   const uint64_t marker = call.arguments.Number(param::kAttributesPartMarker).value_or(0);
   const uint64_t limit =
-      std::min(call.arguments.Number(param::kAttributesMaxParts).value_or(kAttributePartsMax),
-               kAttributePartsMax);
+      std::min(call.arguments.Number(param::kAttributesMaxParts).value_or(most), most);
   const uint64_t begin = std::min<uint64_t>(marker, sizes.size());
   const uint64_t end = std::min<uint64_t>(begin + limit, sizes.size());
   pugi::xml_node parts = root.append_child("ObjectParts");
-  AddText(parts, "PartsCount", count);
+  AddText(parts, "PartsCount", count.empty() ? "1" : count);
   AddNumber(parts, "PartNumberMarker", marker);
   AddNumber(parts, "NextPartNumberMarker", end);
   AddNumber(parts, "MaxParts", limit);
@@ -326,21 +358,39 @@ absl::Status HeadObject(Call& call) {
   return call.response.End();
 }
 
+absl::Status ListAnnotations(Call& call) {
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+  RETURN_IF_ERROR(AuthorizeChange(call, object));
+  if (call.arguments.Has(param::kAnnotationName)) {
+    return MakeError({"NoSuchAnnotation", 404}, "the object has no annotations");
+  }
+  pugi::xml_document document;
+  pugi::xml_node root = AddRoot(document, "ListObjectAnnotationsOutput");
+  AddText(root, "Bucket", call.name.bucket);
+  AddText(root, "Key", call.name.key);
+  root.append_child("Annotations");
+  AddNumber(root, "AnnotationCount", 0);
+  return SendXml(call, ToText(document));
+}
+
 absl::Status GetObjectAttributes(Call& call) {
   const std::set<absl::string_view> wanted = absl::StrSplit(
       call.arguments.Text(param::kAttributes), absl::ByAnyChar(", "), absl::SkipEmpty());
   const std::set<absl::string_view> known = {"ETag", "Checksum", "ObjectParts", "StorageClass",
                                              "ObjectSize"};
   if (wanted.empty() || !absl::c_includes(known, wanted)) {
-    return MakeError(kInvalidArgument, absl::StrCat("x-amz-object-attributes must name some of: ",
-                                                    absl::StrJoin(known, ", ")));
+    const absl::Status invalid = MakeError(
+        kInvalidArgument,
+        absl::StrCat("x-amz-object-attributes must name some of: ", absl::StrJoin(known, ", ")));
+    return WithElement(WithElement(invalid, "ArgumentName", param::kAttributes.name),
+                       "ArgumentValue", call.arguments.Text(param::kAttributes));
   }
   ASSIGN_OR_RETURN(v1::ObjectInfo object, StatTarget(call));
   RETURN_IF_ERROR(
       AuthorizeAttributes(call, {call.bucket, call.name.key, call.version_id(), &object}));
   RETURN_IF_ERROR(AdmitRead(call, object, KeyUse::kMetadata).status());
   pugi::xml_document document;
-  pugi::xml_node root = AddRoot(document, "GetObjectAttributesResponse");
+  pugi::xml_node root = AddRoot(document, call.dialect->attributes_root);
   if (wanted.contains("ETag")) AddText(root, "ETag", EtagOf(object));
   if (const absl::string_view type = ChecksumTypeOf(object);
       wanted.contains("Checksum") && !type.empty()) {

@@ -41,10 +41,11 @@ constexpr uint64_t kListedBucketsMax = 10'000;
 // What the listings of a bucket have in common: their range, and how names are written.
 class Listing {
  public:
-  Listing(const Call& call, const Parameter& max)
+  Listing(const Call& call, const Parameter& max, uint64_t page_max = kListPageMax)
       : call_(call),
         bucket_(KeyPrefixOf(call.bucket.name)),
-        limit_(std::min<uint64_t>(call.arguments.Number(max).value_or(kListPageMax), kListPageMax)),
+        requested_(call.arguments.Number(max).value_or(page_max)),
+        limit_(std::min(requested_, page_max)),
         encodes_(call.arguments.Has(param::kEncodingType)) {}
 
   uint64_t limit() const { return limit_; }
@@ -67,7 +68,7 @@ class Listing {
   void AddSummary(pugi::xml_node root, const char* max_element, bool truncated) const {
     AddName(root, "Prefix", call_.arguments.Text(param::kPrefix));
     if (!delimiter().empty()) AddName(root, "Delimiter", delimiter());
-    AddNumber(root, max_element, limit_);
+    AddNumber(root, max_element, call_.dialect->repeats_page_size ? requested_ : limit_);
     if (encodes_) AddText(root, "EncodingType", "url");
     AddText(root, "IsTruncated", truncated ? "true" : "false");
   }
@@ -79,6 +80,7 @@ class Listing {
  private:
   const Call& call_;
   const std::string bucket_;
+  const uint64_t requested_;
   const uint64_t limit_;
   const bool encodes_;
 };
@@ -129,6 +131,8 @@ void AddListedMetadata(Call& call, absl::string_view key, const v1::ObjectInfo& 
       AddListedHeader(node, HeaderOfEntry(one.name()), one.value());
     }
   }
+  if (const absl::string_view of = StorageClassOf(object); of != "STANDARD")
+    AddText(node, "x-amz-storage-class", of);
   if (node.child("content-type").empty()) AddText(node, "content-type", "binary/octet-stream");
   for (const auto& [name, value] : EncryptionHeaders(MetadataOf(object, kEncryptionName))) {
     AddListedHeader(node, name, value);
@@ -218,6 +222,10 @@ class ObjectListing : public Listing {
     const bool exact = versions_ && !call_.bucket.versioning.empty();
     AddText(one, "LastModified", (exact ? XmlDate : ListedDate)(object.modified_unix_ms()));
     if (owners_) AddOwner(call_, one, OwnerOf(*call_.bucket.access, object));
+    if (object.is_delete_marker() && call_.dialect->has_redundant_elements) {
+      AddNumber(one, "Size", 0);
+      AddText(one, "StorageClass", "STANDARD");
+    }
     if (object.is_delete_marker()) return;
     AddText(one, "ETag", Quoted(EtagOf(object)));
     AddChecksumKinds(one, object);
@@ -416,7 +424,7 @@ absl::Status ListVersions(Call& call) {
 }
 
 absl::Status ListUploads(Call& call) {
-  const Listing listing(call, param::kMaxUploads);
+  const Listing listing(call, param::kMaxUploads, call.dialect->parts_per_page);
   ListedEntries entries;
   std::optional<v1::UploadInfo> last;
   RETURN_IF_ERROR(entries.Fill(call, [&]() -> absl::Status {

@@ -144,7 +144,13 @@ absl::Status PutPart(Call& call) {
 }
 
 absl::Status AbortUpload(Call& call) {
-  ASSIGN_OR_RETURN(const v1::UploadInfo upload, FindUpload(call));
+  RETURN_IF_ERROR(ParseUploadId(call.arguments.Text(param::kUploadId)).status());
+  const absl::StatusOr<v1::UploadInfo> found = FindUpload(call);
+  if (!found.ok() && call.dialect->aborts_missing_uploads &&
+      ErrorOf(ToS3(found.status())).name == kNoSuchUpload.name) {
+    return call.response.Send(204);
+  }
+  ASSIGN_OR_RETURN(const v1::UploadInfo upload, found);
   if (const auto initiated = call.arguments.Date(param::kIfMatchInitiated);
       initiated.has_value() && !IsSameSecond(*initiated, upload.begun_unix_ms())) {
     return ConditionFailed(param::kIfMatchInitiated.name);
@@ -154,23 +160,36 @@ absl::Status AbortUpload(Call& call) {
 }
 
 absl::Status ListParts(Call& call) {
+  constexpr uint64_t kListedPartBytes = 1024;  // in memory
   if (call.bucket.through != nullptr) return MakeError(kNoSuchUpload, "a view has no uploads");
   ASSIGN_OR_RETURN(const uint64_t id, ParseUploadId(call.arguments.Text(param::kUploadId)));
-  const uint64_t limit = std::min<uint64_t>(
-      call.arguments.Number(param::kMaxParts).value_or(kListPageMax), kListPageMax);
+  const uint64_t requested =
+      call.arguments.Number(param::kMaxParts).value_or(call.dialect->parts_per_page);
+  const uint64_t limit = std::min(requested, call.dialect->parts_per_page);
   const uint64_t marker = call.arguments.Number(param::kPartMarker).value_or(0);
   const auto after = static_cast<uint32_t>(
       limit == 0 ? kUploadPartsMax : std::min<uint64_t>(marker, kUploadPartsMax));
-  ASSIGN_OR_RETURN(auto page, call.client.uploads().ListParts(call.key(), id, after,
-                                                              std::max<uint64_t>(limit, 1)));
+  ASSIGN_OR_RETURN(auto page,
+                   call.client.uploads().ListParts(call.key(), id, after,
+                                                   std::clamp<uint64_t>(limit, 1, kListPageMax)));
+  while (page.more() && !page.parts().empty() && std::cmp_less(page.parts_size(), limit)) {
+    RETURN_IF_ERROR(call.AwaitTurn(ListingWork(limit * kListedPartBytes)));
+    ASSIGN_OR_RETURN(const auto next,
+                     call.client.uploads().ListParts(
+                         call.key(), id, page.parts().rbegin()->part_number(),
+                         std::min<uint64_t>(limit - page.parts_size(), kListPageMax)));
+    page.mutable_parts()->MergeFrom(next.parts());
+    page.set_more(next.more());
+  }
   ASSIGN_OR_RETURN(const std::optional<DataKey> key,
                    OpenDataKey(call, MetadataOf(page.upload(), kEncryptionName), KeyUse::kIfGiven));
   pugi::xml_document document;
   pugi::xml_node root = AddUploadRoot(document, "ListPartsResult", call, id);
   DescribeUpload(call, page.upload(), root);
   AddNumber(root, "PartNumberMarker", marker);
-  if (!page.parts().empty())
-    AddNumber(root, "NextPartNumberMarker", page.parts().rbegin()->part_number());
+  const bool names_next =
+      !page.parts().empty() && (page.more() || call.dialect->last_page_names_next_part);
+  AddNumber(root, "NextPartNumberMarker", names_next ? page.parts().rbegin()->part_number() : 0);
   AddNumber(root, "MaxParts", limit);
   AddText(root, "IsTruncated", page.more() ? "true" : "false");
   for (v1::PartInfo& part : *page.mutable_parts()) {
@@ -211,7 +230,8 @@ absl::Status OpenChecksums(Call& call, bool used, StoredUpload& upload) {
 }
 
 absl::Status InvalidPart(uint64_t number, absl::string_view problem) {
-  return MakeError(kInvalidPart, absl::StrCat("part ", number, " ", problem));
+  return WithElement(MakeError(kInvalidPart, absl::StrCat("part ", number, " ", problem)),
+                     "PartNumber", absl::StrCat(number));
 }
 
 // The part's checksum of this kind, as bytes; empty if none was computed.
@@ -304,7 +324,7 @@ absl::StatusOr<ChosenParts> ChooseParts(const std::vector<NamedPart>& named_part
     if (IsEncrypted(part) != (IsEncrypted(upload.info) && !IsCiphertextUpload(upload.info)))
       return InvalidPart(named.number, "is not encrypted like its upload");
     if (!named.etag.empty() && named.etag != EtagOf(part))
-      return InvalidPart(named.number, "has another ETag");
+      return WithElement(InvalidPart(named.number, "has another ETag"), "ETag", named.etag);
     for (const auto& [kind, value] : named.checksums) {
       if (std::string bytes;
           !absl::Base64Unescape(value, &bytes) || bytes != ChecksumOfPart(part, kind)) {
@@ -495,6 +515,7 @@ absl::Status SendCompleted(Call& call, const v1::ObjectInfo& object) {
   AddText(root, "Bucket", call.name.bucket);
   AddText(root, "Key", call.name.key);
   AddText(root, "ETag", Quoted(EtagOf(object)));
+  call.response.AddHeader("ETag", Quoted(EtagOf(object)));
   AddChecksums(root, ChecksumsOf(object), ChecksumTypeOf(object));
   AddVersionId(call, object.version_id());
   DescribeEncryption(call, MetadataOf(object, kEncryptionName));
@@ -614,7 +635,9 @@ void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_no
 absl::StatusOr<PartTarget> FindPartTarget(Call& call) {
   const uint64_t number = call.arguments.Number(param::kPartNumber).value_or(0);
   if (number < 1 || number > kUploadPartsMax) {
-    return MakeError(kInvalidArgument, "partNumber must be 1 to 10000");
+    const absl::Status invalid = MakeError(kInvalidArgument, "partNumber must be 1 to 10000");
+    return WithCause(WithElement(invalid, "ArgumentName", "partNumber"),
+                     number == 0 ? "partNumber" : "too many parts");
   }
   ASSIGN_OR_RETURN(const v1::UploadInfo upload, FindUpload(call));
   return PartTarget{upload.upload_id(), static_cast<uint32_t>(number), UploadChecksum(upload),

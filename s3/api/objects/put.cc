@@ -14,6 +14,7 @@
 #include "catalog/documents/tags.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
+#include "catalog/protocol/media_types.h"
 #include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/xml.h"
 #include "common/base/status_macros.h"
@@ -150,7 +151,8 @@ constexpr int kReplacedMax = 20;
 
 absl::Status CheckKey(const ObjectName& name) {
   return name.key.size() > kS3KeyBytesMax && name.bucket != kUnbucketed
-             ? MakeError(kKeyTooLong, absl::StrCat("a key has at most ", kS3KeyBytesMax, " bytes"))
+             ? TooLarge(kKeyTooLong, absl::StrCat("a key has at most ", kS3KeyBytesMax, " bytes"),
+                        name.key.size(), kS3KeyBytesMax)
              : absl::OkStatus();
 }
 
@@ -175,6 +177,12 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
   Request request;
   request.headers = headers;
   ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOf(request));
+  if (call.dialect->guesses_types && call.request.Get("content-type").empty() &&
+      (call.file != nullptr || call.received.Find("content-type").has_value())) {
+    SetEntry(
+        metadata, "content-type",
+        MediaTypeOf(call.file != nullptr ? call.arguments.Text(param::kFormKey) : call.name.key));
+  }
   // Also STANDARD: without the entry, the masters would give it the class of its bucket.
   const absl::string_view named = call.arguments.Text(param::kStorageClass);
   const bool has_default = StorageClassNamed(call.bucket.storage_class) != StorageClass::kStandard;

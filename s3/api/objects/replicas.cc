@@ -207,17 +207,23 @@ std::string KnownVersionId(const Call& call, uint64_t version_id) {
   return ReadVersionId(source) == version_id ? source : "";
 }
 
+std::optional<uint64_t> FindCurrentMarker(Call& call, const std::string& key) {
+  client::ListOptions list{.prefix = key};
+  list.limit = 1;
+  const auto page = client::Versions(call.client).List(list);
+  if (!page.ok() || page->objects.empty()) return std::nullopt;
+  const v1::ObjectInfo& newest = page->objects.front();
+  if (newest.key() != key || !newest.is_delete_marker()) return std::nullopt;
+  return RememberVersionId(call, VersionIdOf(newest));
+}
+
 std::string FindVersionId(Call& call, uint64_t version_id) {
   if (std::string known = KnownVersionId(call, version_id); !known.empty()) return known;
   client::Versions versions(call.client);
   if (const auto version = versions.Stat(call.key(), version_id); version.ok())
     return VersionIdOf(*version);
-  client::ListOptions newest;
-  newest.prefix = call.key();
-  newest.limit = 1;
-  const auto page = versions.List(newest);
-  if (!page.ok() || page->objects.empty() || page->objects[0].version_id() != version_id) return "";
-  return VersionIdOf(page->objects[0]);
+  FindCurrentMarker(call, call.key());
+  return KnownVersionId(call, version_id);
 }
 
 absl::StatusOr<std::string> RequestedKeptId(Call& call) {

@@ -63,7 +63,9 @@ std::optional<uint64_t> RememberVersionId(Call& call, absl::string_view text);
 // The text of an id that is the store's own, is in the request's parameters, or was remembered;
 // otherwise empty.
 std::string KnownVersionId(const Call& call, uint64_t version_id);
-// The same, but also asks the masters for a version or the current marker of the request's key.
+// The id of the delete marker that is current for BUCKET/KEY, which is then remembered.
+std::optional<uint64_t> FindCurrentMarker(Call& call, const std::string& key);
+// As KnownVersionId, but also asks the masters for a version or the current marker of the request's key.
 std::string FindVersionId(Call& call, uint64_t version_id);
 
 // The value of kKeptIdName for the request's new entry; empty unless it has both an imported time and

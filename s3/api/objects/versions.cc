@@ -30,6 +30,11 @@ void AddVersionHeader(Call& call, uint64_t version_id) {
 
 }  // namespace
 
+bool NamesNullVersion(const Call& call) {
+  return !call.bucket.versioning.empty() &&
+         (call.dialect->names_absent_versions || call.version_id().has_value());
+}
+
 absl::Status ExplainMissing(Call& call, const absl::Status& status) {
   if (ReasonOf(status) != v1::REASON_OBJECT_NOT_FOUND) return status;
   // A view shows no markers.
@@ -37,17 +42,19 @@ absl::Status ExplainMissing(Call& call, const absl::Status& status) {
       call.bucket.through == nullptr ? client::DeleteMarkerOf(status) : std::nullopt;
   if (marker.has_value()) {
     call.response.AddHeader("x-amz-delete-marker", "true");
-    AddVersionHeader(call, *marker);
+    if (*marker != 0 || !call.bucket.versioning.empty()) AddVersionHeader(call, *marker);
   }
   if (!call.version_id().has_value()) {
-    if (!marker.has_value()) call.response.AddHeader("x-amz-delete-marker", "false");
+    if (!marker.has_value() && call.dialect->names_absent_versions)
+      call.response.AddHeader("x-amz-delete-marker", "false");
     return status;
   }
   if (marker.has_value()) {
     call.response.AddHeader("Allow", "DELETE");
     return MakeError(kMethodNotAllowed, "the version is a delete marker");
   }
-  const bool names_object = *call.version_id() == 0 && call.bucket.versioning.empty();
+  const bool names_object =
+      *call.version_id() == 0 && call.bucket.versioning.empty() && !call.dialect->null_is_a_version;
   return names_object ? status : MakeError(kNoSuchVersion, "the version does not exist");
 }
 
@@ -60,11 +67,12 @@ absl::StatusOr<v1::ObjectInfo> StatTarget(Call& call) {
 }
 
 void AddVersionId(Call& call, uint64_t version_id) {
-  if (version_id != 0) AddVersionHeader(call, version_id);
+  if (version_id != 0 || (!call.dialect->names_absent_versions && NamesNullVersion(call)))
+    AddVersionHeader(call, version_id);
 }
 
 void DescribeVersion(Call& call, const v1::ObjectInfo& object) {
-  if (object.version_id() != 0 || !call.bucket.versioning.empty()) {
+  if (object.version_id() != 0 || NamesNullVersion(call)) {
     call.response.AddHeader(kVersionIdHeader, VersionIdOf(object));
   }
   const v1::ObjectLock& lock = object.lock();
@@ -105,10 +113,11 @@ absl::StatusOr<bool> BypassesGovernance(Call& call, absl::string_view key,
 absl::StatusOr<v1::ObjectLock> RequestedLock(const Call& call) {
   const Arguments& given = call.arguments;
   v1::ObjectLock lock;
-  ASSIGN_OR_RETURN(const v1::Retention retention,
-                   ParseRetention(given.Text(param::kLockMode), given.Text(param::kLockUntil),
-                                  call.begun_unix_ms, kInvalidArgument));
-  if (retention.mode() != v1::RETENTION_MODE_UNSPECIFIED) *lock.mutable_retention() = retention;
+  const absl::StatusOr<v1::Retention> retention =
+      ParseRetention(given.Text(param::kLockMode), given.Text(param::kLockUntil),
+                     call.begun_unix_ms, kInvalidArgument);
+  if (!retention.ok()) return WithCause(retention.status(), "lock headers");
+  if (retention->mode() != v1::RETENTION_MODE_UNSPECIFIED) *lock.mutable_retention() = *retention;
   if (given.Has(param::kLegalHold)) {
     lock.set_legal_hold(given.Text(param::kLegalHold) == "ON" ? v1::LEGAL_HOLD_ON
                                                               : v1::LEGAL_HOLD_OFF);

@@ -18,6 +18,9 @@ absl::StatusOr<v1::ObjectInfo> StatTarget(Call& call);
 
 // Adds x-amz-version-id, except for the null version.
 void AddVersionId(Call& call, uint64_t version_id);
+
+// Whether a response about the version "null" gives that id.
+bool NamesNullVersion(const Call& call);
 // The version id and the lock, as headers of a read.
 void DescribeVersion(Call& call, const v1::ObjectInfo& object);
 
