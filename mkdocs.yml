@@ -41,6 +41,7 @@ nav:
       - s3/notifications.md
       - s3/websites.md
       - s3/minio_admin.md
+      - s3/minio_differences.md
   - Operate:
       - operations/README.md
       - operations/disks.md

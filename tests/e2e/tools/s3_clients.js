@@ -13,7 +13,7 @@ const [, , client, endpoint, folder] = process.argv;
 const bucket = `node-${client}`;
 const files = fs.readdirSync(folder, {recursive: true, withFileTypes: true})
   .filter((one) => one.isFile())
-  .map((one) => path.relative(folder, path.join(one.path, one.name)));
+  .map((one) => path.relative(folder, path.join(one.parentPath, one.name)));
 
 async function awsSdk() {
   const {S3, GetObjectCommand} = require('@aws-sdk/client-s3');
