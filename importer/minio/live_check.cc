@@ -146,7 +146,8 @@ class DiskChecker {
   absl::Status SurveyBucket(BucketJob job, const std::vector<std::string>& prefixes) {
     NoteReplication(job, replicated_);
     if (!ReadSetting(job, job.source, "policy").value_or("").empty()) {
-      check_.differences.try_emplace("Bucket policies", job.bucket);
+      for (const char* row : {"Bucket policies", "Policy status"})
+        check_.differences.try_emplace(row, job.bucket);
     }
     std::vector<std::string> above;
     job.before_key = [this, &above](const BucketJob& own, const std::string& key,

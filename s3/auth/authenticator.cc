@@ -168,6 +168,8 @@ absl::StatusOr<Caller> Authenticator::AuthenticateV2(const Request& request,
     RETURN_IF_ERROR(CheckSkew(claimed.time, now));
   } else if (now > claimed.time) {
     return UrlExpired(claimed.time, now);
+  } else if (absl::c_any_of(request.headers, IsForeignOrder)) {
+    return MakeError(kAccessDenied, "a URL of version 2 cannot sign a header that purges or forks");
   }
   ASSIGN_OR_RETURN(const Query query, ParseQuery(SplitTarget(request.target).query));
   std::string token = TokenOf(request, query);
@@ -285,9 +287,12 @@ constexpr absl::string_view kSignedParameters[] = {
     "logging",
     "metrics",
     "notification",
+    "object-lock",
+    "ownershipControls",
     "partNumber",
     "policy",
     "policyStatus",
+    "publicAccessBlock",
     "replication",
     "requestPayment",
     "response-cache-control",
@@ -310,9 +315,13 @@ constexpr absl::string_view kSignedParameters[] = {
     "website",
 };
 
+// Clients disagree on these.
+constexpr absl::string_view kDisputedParameters[] = {
+    "legal-hold", "object-lock", "ownershipControls", "publicAccessBlock", "retention"};
+
 std::string Resource(const Request& request, const Query& query,
                      absl::Span<const std::string> domains, absl::string_view path,
-                     bool signs_locks) {
+                     bool signs_disputed) {
   std::string text;
   const absl::string_view bucket = BucketOfHost(request.Get("host"), domains);
   if (!bucket.empty()) {
@@ -321,7 +330,7 @@ std::string Resource(const Request& request, const Query& query,
   absl::StrAppend(&text, path);
   char separator = '?';
   for (const absl::string_view name : kSignedParameters) {
-    if (query.Has(name) && (signs_locks || (name != "legal-hold" && name != "retention"))) {
+    if (query.Has(name) && (signs_disputed || !std::ranges::contains(kDisputedParameters, name))) {
       const absl::string_view value = query.Get(name);
       absl::StrAppend(&text, absl::string_view(&separator, 1), name, value.empty() ? "" : "=",
                       value);
@@ -410,9 +419,9 @@ absl::Status VerifyV2(const Request& request, const Query& query,
                    AmzHeaders(request, query));
   std::string text;
   const auto matches = [&](absl::string_view path) {
-    // MinIO's clients sign the sub-resources of object lock, and botocore does not.
-    return std::ranges::any_of(std::array{false, true}, [&](bool signs_locks) {
-      text = head + Resource(request, query, domains, path, signs_locks);
+    // Whoever holds a presigned URL must not be able to make another operation of it.
+    return std::ranges::any_of(std::array{claimed.presigned, true}, [&](bool signs_disputed) {
+      text = head + Resource(request, query, domains, path, signs_disputed);
       return EqualSecrets(absl::Base64Escape(HmacSha1(secret, text)), claimed.signature);
     });
   };

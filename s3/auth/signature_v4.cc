@@ -115,7 +115,8 @@ absl::StatusOr<std::string> QueryEncodedAgain(absl::string_view raw_query, bool 
 
 // Whoever holds a presigned URL must not be able to make another request of it. A private ACL only takes access away.
 bool LacksSignature(const HeaderField& field, const SignatureV4& claimed) {
-  return absl::StartsWith(field.name, "x-amz-") && field.name != "x-amz-content-sha256" &&
+  return (absl::StartsWith(field.name, "x-amz-") || IsForeignOrder(field)) &&
+         field.name != "x-amz-content-sha256" &&
          !(field.name == "x-amz-date" && field.value == claimed.time) &&
          !absl::c_linear_search(claimed.signed_headers, field.name) &&
          !(field.name == "x-amz-acl" && field.value == "private");
@@ -123,11 +124,11 @@ bool LacksSignature(const HeaderField& field, const SignatureV4& claimed) {
 
 // Without these, a write would lose data or protection, or be another operation.
 constexpr absl::string_view kIndispensablePrefixes[] = {
-    "ballast-",     "bucket-",           "checksum-", "copy-source",
-    "decoded-",     "expected-",         "if-",       "meta",
-    "mp-",          "object-",           "rename-",   "server-side-",
-    "source-",      "tagging-directive", "trailer",   "version-id",
-    "write-offset-"};
+    "ballast-", "bucket-",           "checksum-", "copy-source",
+    "decoded-", "expected-",         "if-",       "meta",
+    "mp-",      "object-",           "rename-",   "server-side-",
+    "source-",  "tagging-directive", "trailer",   "version-id",
+    "x-",       "write-offset-"};
 
 absl::Status CheckAllSigned(const Request& request, const SignatureV4& claimed) {
   for (const HeaderField& field : request.headers) {
@@ -211,6 +212,10 @@ absl::StatusOr<SignatureV4> ParseQueryV4(const Request& request, const Query& qu
                                ? std::string(request.Get("x-amz-content-sha256"))
                                : "UNSIGNED-PAYLOAD";
   return signature;
+}
+
+bool IsForeignOrder(const HeaderField& field) {
+  return field.name == "x-minio-force-delete" || absl::StartsWith(field.name, "x-tigris-fork-");
 }
 
 std::vector<HeaderField> WithoutUnsignedHeaders(const Request& request) {

@@ -48,6 +48,9 @@ std::string DeriveKeyV4(absl::string_view secret, const CredentialV4& credential
 // path and the query as sent, or both in the one form that all should send.
 absl::Status VerifyV4(const Request& request, const SignatureV4& claimed, absl::string_view key);
 
+// Whether it is another store's header that makes a request do more, and so needs a signature like x-amz-*.
+bool IsForeignOrder(const HeaderField& field);
+
 // The request's headers without those that are not signed and that it can do without. They then have no effect.
 std::vector<HeaderField> WithoutUnsignedHeaders(const Request& request);
 

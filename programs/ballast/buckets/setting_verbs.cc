@@ -541,8 +541,7 @@ absl::Status RunSet(BucketClient& bucket, const DocumentFlags& flags) {
   ASSIGN_OR_RETURN(const std::string text, client::ReadPolicyFile(flags.file));
   const absl::StatusOr<std::string> document = DocumentOfFile(flags.setting, text);
   if (!document.ok()) return client::Annotate(document.status(), flags.file + ": ");
-  const absl::Status stored = bucket.Replace(flags.setting.subresource, *document);
-  return absl::IsInvalidArgument(stored) ? client::Annotate(stored, flags.file + ": ") : stored;
+  return client::InFile(bucket.Replace(flags.setting.subresource, *document), flags.file, text);
 }
 
 absl::Status RunUnset(BucketClient& bucket, const Setting& setting) {

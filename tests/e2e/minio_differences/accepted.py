@@ -17,8 +17,8 @@ ADDITIONS = re.compile(
 
 def is_addition(fact, step, facts):
     """Amazon names versions and delete markers in more responses than MinIO does."""
-    names_version = fact in ("x-amz-version-id", "x-amz-delete-marker") or "/DeleteMarker" in fact and "Delete" in fact[:6]
-    return bool(ADDITIONS.fullmatch(fact)) or names_version and (
+    names_version = re.match(r"x-amz-version-id|x-amz-delete-marker|DeleteResult/.*/DeleteMarker", fact)
+    return bool(ADDITIONS.fullmatch(fact)) or bool(names_version) and (
         not succeeds(facts) or "?" in step.operation or step.operation.startswith("Delete") or facts[fact] == "null")
 
 
@@ -117,11 +117,11 @@ def is_condition(d):
 
 def is_ignored_parameter(d):
     name, given = d.step.operation, values(d.step)
-    is_bucket_operation = minio_says(d, "BucketAlreadyOwnedByYou", "BucketNotEmpty", "AccessDenied") or succeeds(d.minio)
+    as_on_bucket = minio_says(d, "BucketAlreadyOwnedByYou", "BucketNotEmpty", "AccessDenied") or succeeds(d.minio)
     unknown = ("ownershipControls publicAccessBlock website location policyStatus requestPayment inventory metrics "
                "logging accelerate").split()
     return (name.startswith(("PUT ?", "DELETE ?")) and name.partition("?")[2] in unknown and name != "DELETE ?website"
-            and d.fact == "outcome" and is_bucket_operation
+            and d.fact == "outcome" and as_on_bucket
             or "versionId" in given and (name.endswith("object?acl") or "x-minio-force-delete" in given)
             or name == "GetObjectAttributes" and "x-amz-delete-marker" in d.ballast and succeeds(d.minio))
 
@@ -134,7 +134,8 @@ def is_hidden_key(d):
 
 def is_upload_listing(d):
     if d.step.operation == "ListParts":
-        return "part-number-marker" in values(d.step) and d.fact != "outcome" and not any("/Part/" in one for one in d.ballast)
+        return "part-number-marker" in values(d.step) and d.fact != "outcome" and not any(
+            "/Part/" in one for one in d.ballast)
     prefix = values(d.step).get("prefix")
     keys = {value for facts in (d.minio, d.ballast) for name, value in facts.items() if name.endswith("/Key")}
     return d.step.operation == "ListMultipartUploads" and (d.fact != "outcome" or succeeds(d.minio)) and (
@@ -177,7 +178,8 @@ def is_plain_upload(d):
 def is_detail_of_error(d):
     step = d.step
     is_key = d.fact in ("Error/Key", "Error/BucketName", "Error/Resource") and (
-        "\x01" in step.key or step.key.startswith("/") and "NoSuchBucket" in outcome(d.minio) or "%01" in str(step.headers) or step.operation == "DeleteObjects"
+        "\x01" in step.key or step.key.startswith("/") and "NoSuchBucket" in outcome(d.minio)
+        or "%01" in str(step.headers) or step.operation == "DeleteObjects"
         or "Copy" in step.operation and outcome(d.minio)[4:] not in ("NoSuchKey", "NoSuchVersion"))
     is_type = d.fact == "content-type" and (not succeeds(d.minio) or step.operation.endswith("?acl"))
     return is_key or is_type or d.fact in ("cache-control", "expires") and d.minio["status"] == "412"

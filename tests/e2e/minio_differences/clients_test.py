@@ -123,7 +123,7 @@ class ClientsTest(unittest.TestCase):
                 self.assert_same(AWS.format(aws=f"{variables} {program} --endpoint-url $URL"), program, 3)
 
     def test_curl_and_wget(self):
-        signed = 'curl -s -w %{http_code} --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"'
+        signed = "curl -s -w %{http_code} --aws-sigv4 aws:amz:us-east-1:s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"
         self.assert_same(CURL.format(curl=signed), "/usr/bin/wget", 0)
 
     def test_mc(self):
@@ -140,7 +140,8 @@ class ClientsTest(unittest.TestCase):
 
     def test_sdks_for_python(self):
         script = Path(__file__).parent / "python_clients.py"
-        for python, sdk in ((sys.executable, "classic"), *((CONDA / "python", one) for one in ("classic", "crt", "minio"))):
+        newest = [(CONDA / "python", sdk) for sdk in ("classic", "crt", "minio")]
+        for python, sdk in ((sys.executable, "classic"), *newest):
             with self.subTest(python=python, sdk=sdk):
                 self.assert_same(f"{python} {script} {sdk} $B", python, 0)
 

@@ -9,12 +9,15 @@ import urllib.request
 from pathlib import Path
 from xml.etree import ElementTree
 
+import boto3
+from botocore.config import Config
+
 from conda_tools import find
 from s3_errors import error_code
 from store_case import BALLASTD
 
 sys.path.append(str(Path(__file__).parent.parent / "minio_switch"))
-from switch_case import SwitchCase, root_variables  # noqa: E402
+from switch_case import ROOT, SwitchCase, root_variables  # noqa: E402
 
 PUBLIC = {"Version": "2012-10-17", "Statement": [
     {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::files/*"}]}
@@ -91,6 +94,25 @@ class DialectTest(SwitchCase):
             self.assertEqual(self.status("/files/a"), 403)
             self.assertEqual(s3.get_object_tagging(Bucket="files", Key="a")["TagSet"], [])
 
+    def test_a_presigned_url_does_not_become_another_operation(self):
+        s3 = self.start_as_minio()
+        s3.create_bucket(Bucket="files", ObjectLockEnabledForBucket=True)
+        s3.create_bucket(Bucket="plain")
+        for bucket, key in (("files", "d"), ("plain", "d/child")):
+            s3.put_object(Bucket=bucket, Key=key, Body=b"a")
+        version_2 = boto3.client("s3", endpoint_url=self.url, aws_access_key_id=ROOT[0], aws_secret_access_key=ROOT[1],
+                                 config=Config(signature_version="s3"))
+        for signer in (s3, version_2):
+            def path(operation, **names):
+                return signer.generate_presigned_url(operation, names).removeprefix(self.url)
+
+            for url in (path("delete_object", Bucket="plain", Key="d"), path("delete_bucket", Bucket="plain")):
+                self.assertIn(self.status(url, "DELETE", **{"x-minio-force-delete": "true"}), (400, 403))
+            self.assertIn(self.status(path("create_bucket", Bucket="trial"), "PUT",
+                                      **{"x-tigris-fork-source-bucket": "files"}), (400, 403))
+            self.assertEqual(self.status(path("put_object", Bucket="files", Key="d") + "&retention", "PUT"), 403)
+        self.assertEqual((keys(s3, "plain"), self.buckets()), (["d/child"], ["files", "plain"]))
+
     def test_errors_have_the_elements_of_amazon_and_minio(self):
         s3 = self.start_plain()
         s3.create_bucket(Bucket="files")
@@ -127,6 +149,9 @@ class DialectTest(SwitchCase):
             self.assertTrue(readers[name](), document)
         (self.scratch / "file").write_text('[\n{"AllowedMethods": ["GET"],\n "AllowedOrigins": }]')
         self.assertRegex(self.ballast("bucket", "set", "files", "cors", "file", status=1), "file: .*line 3")
+        (self.scratch / "file").write_text(json.dumps([{**RULE, "AllowHeaders": ["a"]}], indent=1))
+        self.assertIn("file: line 9: unexpected", self.ballast("bucket", "set", "files", "cors", "file", status=1))
+        self.assertIn("file: ", self.ballast("policy", "create", "rules", "file", status=1))
 
     @unittest.skipUnless(find("mc"), "needs micromamba, for ./dev test to install mc")
     def test_what_mc_prints_is_accepted(self):
@@ -135,10 +160,12 @@ class DialectTest(SwitchCase):
         s3.put_bucket_cors(Bucket="files", CORSConfiguration={"CORSRules": [RULE]})
         s3.put_bucket_policy(Bucket="files", Policy=json.dumps(PUBLIC))
         mc = (find("mc"), "--quiet")
-        self.call(*mc, "alias", "set", "store", self.url, self.exported["ACCESS_KEY_ID"], self.exported["SECRET_ACCESS_KEY"])
+        self.call(*mc, "alias", "set", "store", self.url,
+                  self.exported["ACCESS_KEY_ID"], self.exported["SECRET_ACCESS_KEY"])
         self.call(*mc, "ilm", "rule", "add", "--expire-days", "3", "--prefix", "a", "store/files")
         for flags in ((), ("--json",)):
-            for name, command in (("cors", "cors get"), ("lifecycle", "ilm rule export"), ("policy", "anonymous get-json")):
+            for name, command in (("cors", "cors get"), ("lifecycle", "ilm rule export"),
+                                  ("policy", "anonymous get-json")):
                 printed = self.call(*mc, *flags, *command.split(), "store/files")
                 (self.scratch / "file").write_text(printed)
                 self.ballast("bucket", "unset", "files", name)
@@ -163,7 +190,8 @@ class DialectTest(SwitchCase):
         for key in ("a", "a.txt", "a/b"):
             s3.put_object(Bucket="files", Key=key, Body=b"x")
         s3.put_bucket_policy(Bucket="files", Policy=json.dumps(PUBLIC))
-        self.assertIn("concern this data\n  Bucket policies, as for files\n  Keys below keys, as for files/a/b\n\n",
+        self.assertIn("concern this data\n  Bucket policies, as for files\n  Keys below keys, as for files/a/b\n"
+                      "  Policy status, as for files\n\n",
                       self.call(BALLASTD, *self.server("data", "--minio-data", "check")))
 
 

@@ -67,7 +67,8 @@ class Session:
             return tuple(map(self.fill, value))
         if not isinstance(value, str):
             return value
-        return re.sub(r"\{(version|upload|etag|token)\d+\}", lambda found: self.returned.get(found[0], UNKNOWN[found[1]]),
+        return re.sub(r"\{(version|upload|etag|token)\d+\}",
+                      lambda found: self.returned.get(found[0], UNKNOWN[found[1]]),
                       value.replace("{bucket}", self.bucket))
 
     def mask(self, text):

@@ -86,10 +86,11 @@ class Signer:
         if flaw != "no payload hash" and kind != "v4 sts":
             self.headers["x-amz-content-sha256"] = payload
         if flaw != "no date":
-            self.headers.update({"date": self.date} if "UTC" in flaw else {"date" if "Date" in flaw else "x-amz-date": self.stamp})
+            name = "date" if "UTC" in flaw or "Date" in flaw else "x-amz-date"
+            self.headers[name] = self.date if "UTC" in flaw else self.stamp
         if payload.startswith("STREAMING"):
             self.headers["x-amz-decoded-content-length"] = str(len(self.body))
-            self.headers["content-encoding"] = ",".join(filter(None, ("aws-chunked", self.headers.get("content-encoding"))))
+            self.headers["content-encoding"] = ("aws-chunked," + self.headers.get("content-encoding", "")).rstrip(",")
         if kind == "v4 trailer":
             self.headers = {name: value for name, value in self.headers.items() if "x-amz-checksum" not in name}
             self.headers["x-amz-trailer"] = "x-amz-checksum-crc32"
@@ -121,8 +122,8 @@ class Signer:
         in_url = self.step.signature == "v2 url"
         date = str(int(self.seconds) + self.lifetime) if in_url else "" if self.step.flaw == "no date" else self.date
         amz = "".join(f"{name}:{value}\n" for name, value in sorted(self.headers.items()) if name.startswith("x-amz-"))
-        resource = "&".join(name + f"={value}" * bool(value) for name, value in sorted(self.query, key=lambda one: one[0])
-                            if name in V2_PARAMETERS)
+        resource = "&".join(name + f"={value}" * bool(value)
+                            for name, value in sorted(self.query, key=lambda one: one[0]) if name in V2_PARAMETERS)
         text = "\n".join((self.step.method, self.headers.get("content-md5", ""), self.headers.get("content-type", ""),
                           date, amz + self.path + "?" * bool(resource) + resource))
         signature = base64.b64encode(hmac.digest(self.secret.encode(), text.encode(), "sha1")).decode()
@@ -143,7 +144,8 @@ class Signer:
             fields["policy"] = base64.b64encode(policy.encode()).decode()
             fields["x-amz-signature"] = self.mac(fields["policy"])
         start = f"--{BOUNDARY}\r\nContent-Disposition: form-data; name="
-        head = "".join(f'{start}"{name}"\r\n\r\n{value}\r\n' for name, value in {**dict(step.unsigned), **fields}.items())
+        head = "".join(f'{start}"{name}"\r\n\r\n{value}\r\n'
+                       for name, value in {**dict(step.unsigned), **fields}.items())
         self.body = (f'{head}{start}"file"; filename="b"\r\n\r\n'.encode() + self.body
                      + f"\r\n--{BOUNDARY}--\r\n".encode())
         self.headers = {"host": self.headers["host"], "content-type": f"multipart/form-data; boundary={BOUNDARY}"}

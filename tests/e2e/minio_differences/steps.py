@@ -137,7 +137,8 @@ DESCRIPTIONS = (
     ("x-amz-expected-bucket-owner", "123456789012"), ("x-amz-grant-read", 'id="somebody"'))
 RANGES = ("bytes=0-0", "bytes=0-", "bytes=2-5", "bytes=-3", "bytes=-0", "bytes=5-2", "bytes=0-99999999",
           "bytes=99999999-", "bytes=0-1,3-4", "bytes=x", "0-1", "bytes= 0-1", "bytes=5242879-5242881")
-LISTINGS = (*(("prefix", one) for one in ("", "dir", "dir/", "a")), *(("delimiter", one) for one in ("/", "/", "", "i")),
+LISTINGS = (*(("prefix", one) for one in ("", "dir", "dir/", "a")),
+            *(("delimiter", one) for one in ("/", "/", "", "i")),
             ("encoding-type", "url"))
 ODD_LISTINGS = (*(("prefix", one) for one in ("/", "/dir/", "dir//", "../", "a ")), ("encoding-type", "x"))
 LIMITS = ("0", "1", "1", "2", "2", "5000", "-1", "x", "")
@@ -202,7 +203,8 @@ class Generator:
         fields = (("success_action_status", "201"), ("success_action_status", "200"), ("acl", "public-read"),
                   ("success_action_redirect", "http://example.org/done"), ("content-type", "text/plain"),
                   ("x-amz-meta-color", "red"), ("tagging", TAGS[0]))
-        return Step("PostObject", "POST", self.one(*self.keys, "dir/${filename}"), headers=self.several(fields, 0.5), body=10,
+        return Step("PostObject", "POST", self.one(*self.keys, "dir/${filename}"),
+                    headers=self.several(fields, 0.5), body=10,
                     signature="v4 form", unsigned=self.some(fields[2:], 0.1))
 
     def get_object(self):
@@ -211,7 +213,8 @@ class Generator:
                            ("response-content-type", "a/b"), ("response-content-disposition", "inline"),
                            ("response-expires", "0"), ("v", "12"), ("x-id", "GetObject")), 0.15)
         headers = self.some([*(("range", one) for one in RANGES), ("x-amz-checksum-mode", "ENABLED"),
-                             ("origin", "http://example.org"), ("if-range", '"other"')], 0.4) + self.conditions(etag, chance=0.5)
+                             ("origin", "http://example.org"), ("if-range", '"other"')], 0.4)
+        headers += self.conditions(etag, chance=0.5)
         return Step(*self.one(("GetObject", "GET"), ("HeadObject", "HEAD")), key, version + query, headers)
 
     def get_attributes(self):
@@ -277,7 +280,8 @@ class Generator:
                 ("continuation-token", ""), ("marker", key), ("metadata", "true")]),
             ("ListObjectVersions", (("versions", None),), "max-keys", [("key-marker", key)]),
             ("ListMultipartUploads", (("uploads", None),), "max-uploads", [("prefix", key), ("key-marker", key)]))
-        chosen = self.several(LISTINGS, 0.5) + self.some([*more * 2, *ODD_LISTINGS, *((limit, one) for one in LIMITS)], 0.7)
+        chosen = self.several(LISTINGS, 0.5)
+        chosen += self.some([*more * 2, *ODD_LISTINGS, *((limit, one) for one in LIMITS)], 0.7)
         return Step(name, "GET", query=fixed + tuple(dict(chosen).items()))
 
     def upload(self):
@@ -318,7 +322,8 @@ class Generator:
             Step("Preflight", "OPTIONS", "a", headers=preflight[:self.one(0, 2, 3)]),
             Step("OtherMethod", self.one("PATCH", "POST"), self.one("", "a")),
             Step("AssumeRole", "POST", bucket="", signature="v4 sts", body="Action=AssumeRole&Version=2011-06-15"
-                 + self.usually("", "&DurationSeconds=900", "&DurationSeconds=1", "&Policy=x", "&RoleArn=x&RoleSessionName=y")))
+                 + self.usually("", "&DurationSeconds=900", "&DurationSeconds=1", "&Policy=x",
+                                "&RoleArn=x&RoleSessionName=y")))
 
     def other_path(self):
         return Step("Path", self.one("GET", "GET", "HEAD"), path=self.one(*PATHS), port=self.one("s3", "s3", "console"),

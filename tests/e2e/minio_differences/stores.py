@@ -65,7 +65,8 @@ class Server(StoreCase):
         self.launch(program)
         root = Client(self.url, *ROOT)
         clients = {"root": root, "writer": root.add_user("writer", "readwrite"), "service": root.add_key(),
-                   "reader": root.add_user("reader", policy(allow("GetObject", "*/dir/*"), allow("PutObject", "*/dir/b")))}
+                   "reader": root.add_user("reader",
+                                           policy(allow("GetObject", "*/dir/*"), allow("PutObject", "*/dir/b")))}
         self.callers = {"anonymous": None, **{name: (one.key, one.secret) for name, one in clients.items()}}
 
     def launch(self, program, *flags):

@@ -227,8 +227,9 @@ absl::Status RunPolicySet(client::Command& command, const PolicyHolder& holder) 
   ASSIGN_OR_RETURN(const std::string text, client::ReadPolicyFile(holder.file));
   auto request = PolicyRequest<api::SetPolicyRequest>(holder);
   request.set_policy(text);
-  ASSIGN_OR_RETURN(const auto changed, command.Call<api::ChangedPolicy>(request));
-  return PrintEither(command, changed, "");
+  const auto changed = command.Call<api::ChangedPolicy>(request);
+  return changed.ok() ? PrintEither(command, *changed, "")
+                      : client::InFile(changed.status(), holder.file, text);
 }
 
 absl::Status RunPolicyGet(client::Command& command, const PolicyHolder& holder) {

@@ -277,8 +277,9 @@ absl::Status RunPolicyCreate(client::Command& command, const NamedPolicyFlags& f
   api::PutNamedPolicyRequest request;
   request.set_name(flags.name);
   ASSIGN_OR_RETURN(*request.mutable_policy(), client::ReadPolicyFile(flags.file));
-  ASSIGN_OR_RETURN(const auto policy, command.Call<api::NamedPolicy>(request));
-  return PrintEither(command, policy, "");
+  const auto policy = command.Call<api::NamedPolicy>(request);
+  return policy.ok() ? PrintEither(command, *policy, "")
+                     : client::InFile(policy.status(), flags.file, request.policy());
 }
 
 absl::Status RunPolicyShow(client::Command& command, const NamedPolicyFlags& flags) {
