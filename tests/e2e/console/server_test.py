@@ -76,7 +76,8 @@ class StartTest(ConsoleCase):
         self.assertTrue(gzip.decompress(packed.body) == plain.body)
         unchanged = fetch(self.console + "/console.js", headers={"If-None-Match": plain.headers["ETag"]})
         self.assertEqual(unchanged.status, 304)
-        self.assertEqual(fetch(self.console + "/../etc/passwd").status, 404)
+        self.assertIn(b"0; url=/", fetch(self.console + "/../etc/passwd").body)
+        self.assertEqual(fetch(self.console + "/minio/health/live").status, 200)
         self.assertIn(f"S3 is at {self.url}", self.call("ballast", "trace", self.console, status=1))
 
     def test_metrics_need_a_local_client_or_the_token(self):

@@ -6,6 +6,7 @@ import hashlib
 import hmac
 import json
 import time
+from datetime import datetime
 from urllib.parse import quote
 
 from steps import V2_PARAMETERS, digest
@@ -30,7 +31,8 @@ class Signer:
         self.key, self.secret = credentials or ("", "")
         self.key += "x" * (step.flaw == "unknown key")
         self.secret += "x" * (step.flaw == "wrong secret")
-        self.seconds = time.time() + {"an hour early": 3600, "an hour late": -3600}.get(step.flaw, 0)
+        self.seconds = datetime.now().timestamp()
+        self.seconds += {"an hour early": 3600, "an hour late": -3600}.get(step.flaw, 0)
         self.stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(self.seconds))
         self.date = time.strftime("%a, %d %b %Y %H:%M:%S ", time.gmtime(self.seconds))
         self.date += "UTC" if step.flaw == "date in UTC" else "GMT"

@@ -62,7 +62,7 @@ class DefaultsTest(ImageCase):
             self.assertEqual(self.preflight("/ruled/key", "https://other.test"), (200, "https://other.test"))
             missing = request(self.url + "/open/key", headers={"Origin": PAGE})
             self.assertEqual((missing.status, missing.getheader(ALLOWED)), (404, PAGE))
-            self.assertEqual(request(self.url + "/open/key").getheader("Vary"), "Origin")
+            self.assertEqual(request(self.url + "/open/key").getheader("Vary"), "Origin, Accept-Encoding")
             headers = {"Origin": PAGE, "Access-Control-Request-Method": "GET"}
             for path, method in (("/api/session", "GET"), ("/api/s3", "GET"), ("/api/s3", "OPTIONS")):
                 self.assertIsNone(request(self.console + path, method, headers=headers).getheader(ALLOWED))

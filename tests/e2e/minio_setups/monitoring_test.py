@@ -77,7 +77,9 @@ class MonitoringTest(SetupCase):
         with self.server("minio server data", **ROOT):
             ours = self.observe(jobs)
         # Reads that reach a disk may be none on one side, and MinIO's version has the value 0.
-        self.assertEqual({name for name in ours - theirs if "_io_" not in name}, {"minio_software_version_info"})
+        # It has the requests of a bucket only on that bucket's own page.
+        self.assertEqual({name for name in ours - theirs if not re.search("_io_|_bucket_api_", name)},
+                         {"minio_software_version_info"})
 
     def test_a_known_scraper_sees_a_lost_node_and_then_the_outage(self):
         def value(name):

@@ -74,9 +74,10 @@ class BrokerBacklogTest(SwitchCase):
         kafka = MockKafka()
         self.addCleanup(kafka.close)
         kafka.stop()
+        key = "admin", "the-secret"  # not MinIO's root user, with which a missing key gets no delete marker
         self.serve(*unshare, "sh", "-ec", 'mkdir small; mount -t tmpfs -o size=256m none small; exec "$@"', "sh",
-                   BALLASTD, *self.server("small/data"), **root_variables())
-        s3, root = self.client(attempts=1), HttpCaller(self.url, *ROOT)
+                   BALLASTD, "--listen", self.address, "small/data", "--access-key", key[0], "--secret-key", key[1])
+        s3, root = self.client(key, attempts=1), HttpCaller(self.url, *key)
         values = [{"key": key, "value": value} for key, value in kafka.settings("events").items()]
         root.admin("PutIntegration", {"entry": "notify_kafka", "values": values, "skip_test": True})
         for bucket in ("files", "other"):

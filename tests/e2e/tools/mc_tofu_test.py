@@ -116,7 +116,7 @@ class McTest(ToolCase):
         self.mc("ilm", "rule", "add", "b/files", "--transition-days", "0", "--transition-tier", "GLACIER",
                 "--noncurrent-transition-days", "7", "--noncurrent-transition-tier", "GLACIER_IR")
         self.assertIn("GLACIER_IR", self.mc("ilm", "rule", "ls", "b/files"))
-        self.assertIn("moves objects to GLACIER at once, old versions to GLACIER_IR after 7d",
+        self.assertIn("moves old versions to GLACIER_IR after 7d, objects to GLACIER at once",
                       self.ballast("bucket", "show", "files"))
 
     def test_purge(self):

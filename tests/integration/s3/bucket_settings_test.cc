@@ -79,7 +79,7 @@ Bucket Sample(const std::string& name) {
   bucket.lifecycle =
       "<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status><Filter/>"
       "<Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>";
-  bucket.public_read = true;
+  bucket.public_read = bucket.from_minio = true;
   bucket.policy = ReadPolicy("Deny", name + "/secret");
   bucket.owner = name + "-owner";
   return bucket;
