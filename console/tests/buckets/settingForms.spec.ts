@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { expect, test } from "../support/fixtures";
 import { button, dialog, fillBucket, panel, read } from "./helpers";
 
-const SET_BY_THE_STORE = ["lifetime", "promotion", "namesakes", "pending rules"];
+const SET_BY_THE_STORE = ["lifetime", "origin", "promotion", "namesakes", "pending rules"];
 
 test("every setting in the server's table has a form", async ({ page, open, api }) => {
   const table = await readFile(new URL("../../../catalog/documents/setting_table.cc", import.meta.url), "utf8");

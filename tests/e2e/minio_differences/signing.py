@@ -2,11 +2,11 @@
 """Turns a step into the bytes of a request, with each kind of signature and each flaw in it."""
 
 import base64
+import calendar
 import hashlib
 import hmac
 import json
 import time
-from datetime import datetime
 from urllib.parse import quote
 
 from steps import V2_PARAMETERS, digest
@@ -31,7 +31,7 @@ class Signer:
         self.key, self.secret = credentials or ("", "")
         self.key += "x" * (step.flaw == "unknown key")
         self.secret += "x" * (step.flaw == "wrong secret")
-        self.seconds = datetime.now().timestamp()
+        self.seconds = calendar.timegm(time.gmtime())  # a signature names the date
         self.seconds += {"an hour early": 3600, "an hour late": -3600}.get(step.flaw, 0)
         self.stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(self.seconds))
         self.date = time.strftime("%a, %d %b %Y %H:%M:%S ", time.gmtime(self.seconds))
