@@ -420,9 +420,10 @@ absl::StatusOr<Caller> Router::Authenticate(Exchange& exchange) {
       !caller.ok() && absl::StartsWith(exchange.request.Get("authorization"), "Bearer ");
   if (!has_token && CauseOf(caller.status()) != "unsigned header") return caller;
   exchange.signed_headers = WithoutUnsignedHeaders(exchange.request);
-  if (has_token)
+  if (has_token) {
     std::erase_if(exchange.signed_headers,
                   [](const HeaderField& one) { return one.name == "authorization"; });
+  }
   exchange.request.headers = exchange.signed_headers;
   return authenticator_.Authenticate(exchange.request, exchange.begun);
 }

@@ -117,8 +117,9 @@ absl::StatusOr<RequestedAcl> ParseAclDocument(pugi::xml_node root) {
     if (acl.entries.size() == before && permission == Permission::kFullControl && grantee &&
         !grant.next_sibling("Grant") && before == 0) {
       acl.canned = "private";
-    } else if (acl.entries.size() != before + 1 || permission == Permission::kNone)
+    } else if (acl.entries.size() != before + 1 || permission == Permission::kNone) {
       return MakeError(kMalformedXml, "a Grant needs a Grantee and a valid Permission");
+    }
   }
   return acl;
 }

@@ -243,9 +243,10 @@ absl::StatusOr<std::vector<Deletion>> ReadDeletions(Call& call, bool& quiet) {
 
 absl::Status Purge(Call& call) {
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
-  if (!bucket.object_lock.empty())
+  if (!bucket.object_lock.empty()) {
     return WithCause(MakeError(kInvalidRequest, "a bucket with object lock cannot be purged"),
                      "locked purge");
+  }
   RETURN_IF_ERROR(CheckNoSnapshots(bucket, "it cannot be purged"));
   const auto authorize = [&](const PurgedEntries& page) {
     return AuthorizePurge(call, bucket, page);

@@ -125,7 +125,7 @@ void CommandRunner::Advance() {
     if (next->refused.has_value()) {
       on_result_(next->queued, *std::move(next->refused));
     } else if (next->queued.command.has_replicate()) {
-      RunCopy(std::move(next->queued));
+      RunCopy(next->queued);
     } else if (next->queued.command.has_delete_replica()) {
       RunDeletes(next->queued);
     } else if (next->queued.command.has_label()) {
@@ -215,7 +215,7 @@ void CommandRunner::RunLabels(const QueuedCommand& first) {
   });
 }
 
-void CommandRunner::RunCopy(QueuedCommand queued) {
+void CommandRunner::RunCopy(const QueuedCommand& queued) {
   const v1::Command::Replicate& replicate = queued.command.replicate();
   CopyOrder order;
   order.handle = ChunkHandle(queued.command.handle());

@@ -56,7 +56,7 @@ class CommandRunner {
   void OnFencesStored(uint64_t version, const absl::Status& status);
   void Run(QueuedCommand queued);
   void RunDeletes(const QueuedCommand& first);
-  void RunCopy(QueuedCommand queued);
+  void RunCopy(const QueuedCommand& queued);
   void RunLabels(const QueuedCommand& first);
   void OnDone(const QueuedCommand& queued, const v1::CommandResult& result);
 
