@@ -9,9 +9,9 @@ if(BALLAST_GRPC)
   ballast_library(master_server
     SOURCES
       group_publisher.cc leader_metrics.cc options.cc server.cc
-      rpc/direct_calls.cc rpc/grpc_shard_peers.cc rpc/heartbeat_service.cc rpc/master_service.cc
+      rpc/direct_calls.cc rpc/grpc_shard_peers.cc rpc/peer_services.cc rpc/master_service.cc
       rpc/master_service_maintenance.cc rpc/master_service_versions.cc rpc/master_service_writes.cc
-      rpc/migration_service.cc rpc/reserved_access.cc
+      rpc/reserved_access.cc
     DEPS master_leader common_rpc common_raft common_raft_backup_service common_raft_grpc common_routing
          common_cli common_metrics_log common_store_rocks)
   ballast_binary(master SOURCES main.cc DEPS server_main grpc_lookups master_server ballast_allocator)

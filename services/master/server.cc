@@ -41,9 +41,8 @@
 #include "services/master/migrations/reserved_values.h"
 #include "services/master/rpc/direct_calls.h"
 #include "services/master/rpc/grpc_shard_peers.h"
-#include "services/master/rpc/heartbeat_service.h"
 #include "services/master/rpc/master_service.h"
-#include "services/master/rpc/migration_service.h"
+#include "services/master/rpc/peer_services.h"
 
 namespace ballast::master {
 namespace {
@@ -151,8 +150,8 @@ struct Server::State {
   std::unique_ptr<GrpcShardPeers> peers_;
   Member member_;
   MasterService master_service_;
-  HeartbeatService heartbeat_service_;
-  MigrationService migration_service_;
+  const std::unique_ptr<grpc::Service> heartbeat_service_;
+  const std::unique_ptr<grpc::Service> migration_service_;
   BackupService backup_;
   MembershipService membership_;
   GroupPublisher publisher_;
@@ -191,8 +190,8 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
                        options.node_storage,
                        read_pool_,
                        [this](const absl::Status& status) { return OnDamage(status); }}),
-      heartbeat_service_(member_, identity().cluster_id),
-      migration_service_(member_, {"the master", identity().cluster_id, {}}),
+      heartbeat_service_(MakeHeartbeatService(member_, identity().cluster_id)),
+      migration_service_(MakeMigrationService(member_, {"the master", identity().cluster_id, {}})),
       backup_(*executor_, identity(), machine_, read_pool_),
       membership_(*executor_, identity()),
       publisher_(identity().cluster_id, options.shardctl),
@@ -213,8 +212,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   auto server = std::make_unique<State>(fs, options, std::move(folder));
   ASSIGN_OR_RETURN(server->port_,
                    GrpcServer::Start(options.listen.empty() ? address : options.listen,
-                                     {&server->master_service_, &server->heartbeat_service_,
-                                      &server->migration_service_, &server->backup_,
+                                     {&server->master_service_, server->heartbeat_service_.get(),
+                                      server->migration_service_.get(), &server->backup_,
                                       &server->membership_, server->transport_->service()}));
   // Format cannot know a port that is picked now; whoever starts a master so tells it to others.
   RETURN_IF_ERROR(CheckOwnAddress(

@@ -109,22 +109,20 @@ class LogCalls {
   // `fill()` makes the response, or says why there is none.
   template <typename Fill>
   grpc::ServerUnaryReactor* Read(grpc::CallbackServerContext* context, Fill fill) {
-    return rpcs_.Start(
-        context, absl::OkStatus(), rpcs_.NotServing(),
-        [this, caller = CallerOf(*context), fill = std::move(fill)](UnaryAnswer answer) mutable {
-          BehindBarrier(
-              caller, std::move(answer),
-              [fill = std::move(fill)](UnaryAnswer behind) mutable { behind.Finish(fill()); });
-        });
+    return rpcs_.Start(context, [this, caller = CallerOf(*context),
+                                 fill = std::move(fill)](UnaryAnswer answer) mutable {
+      BehindBarrier(
+          caller, std::move(answer),
+          [fill = std::move(fill)](UnaryAnswer behind) mutable { behind.Finish(fill()); });
+    });
   }
 
   // Read, from the state as it is here: without a barrier, and so also without a leader.
   template <typename Fill>
   grpc::ServerUnaryReactor* ReadStale(grpc::CallbackServerContext* context, Fill fill) {
-    return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
-                       [this, fill = std::move(fill)](UnaryAnswer answer) mutable {
-                         answer.Finish(log_ == nullptr ? rpcs_.NotServing() : fill());
-                       });
+    return rpcs_.Start(context, [this, fill = std::move(fill)](UnaryAnswer answer) mutable {
+      answer.Finish(log_ == nullptr ? rpcs_.NotServing() : fill());
+    });
   }
 
   // Read, for callers that cannot know the cluster id.
@@ -145,10 +143,10 @@ class LogCalls {
   using Decision = std::function<absl::StatusOr<std::optional<log::Command>>()>;
   grpc::ServerUnaryReactor* Decide(grpc::CallbackServerContext* context, Decision decide,
                                    std::function<void(const log::Result&)> fill = nullptr) {
-    return rpcs_.Start(
-        context, absl::OkStatus(), rpcs_.NotServing(),
-        [this, caller = CallerOf(*context), decide = std::move(decide), fill = std::move(fill)](
-            UnaryAnswer answer) { DecideBehindBarrier(caller, std::move(answer), decide, fill); });
+    return rpcs_.Start(context, [this, caller = CallerOf(*context), decide = std::move(decide),
+                                 fill = std::move(fill)](UnaryAnswer answer) {
+      DecideBehindBarrier(caller, std::move(answer), decide, fill);
+    });
   }
 
   // Decide, for frequent polls. While this node leads and `unchanged()` holds, the caller learns nothing
@@ -156,30 +154,28 @@ class LogCalls {
   // return no command.
   grpc::ServerUnaryReactor* DecidePoll(grpc::CallbackServerContext* context,
                                        std::function<bool()> unchanged, Decision decide) {
-    return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
-                       [this, caller = CallerOf(*context), unchanged = std::move(unchanged),
-                        decide = std::move(decide)](UnaryAnswer answer) {
-                         if (log_ != nullptr &&
-                             log_->state().role == ReplicatedLog::Role::kLeader && unchanged() &&
-                             check_caller_(caller).ok()) {
-                           return answer.Finish(decide().status());
-                         }
-                         DecideBehindBarrier(caller, std::move(answer), decide, nullptr);
-                       });
+    return rpcs_.Start(
+        context, [this, caller = CallerOf(*context), unchanged = std::move(unchanged),
+                  decide = std::move(decide)](UnaryAnswer answer) {
+          if (log_ != nullptr && log_->state().role == ReplicatedLog::Role::kLeader &&
+              unchanged() && check_caller_(caller).ok()) {
+            return answer.Finish(decide().status());
+          }
+          DecideBehindBarrier(caller, std::move(answer), decide, nullptr);
+        });
   }
 
   // Answers how this member is, leader or not.
   grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context,
                                      v1::GetControllerStatusResponse* response) {
-    return rpcs_.Start(
-        context, absl::OkStatus(), rpcs_.NotServing(), [this, response](UnaryAnswer answer) {
-          for (const auto& [node, address] : rpcs_.VoterAddresses()) {
-            v1::ControllerAddress* const member = response->add_members();
-            member->set_node_id(node.value());
-            member->set_address(address);
-          }
-          answer.Finish(rpcs_.DescribeMember(*response) ? absl::OkStatus() : rpcs_.NotServing());
-        });
+    return rpcs_.Start(context, [this, response](UnaryAnswer answer) {
+      for (const auto& [node, address] : rpcs_.VoterAddresses()) {
+        v1::ControllerAddress* const member = response->add_members();
+        member->set_node_id(node.value());
+        member->set_address(address);
+      }
+      answer.Finish(rpcs_.DescribeMember(*response) ? absl::OkStatus() : rpcs_.NotServing());
+    });
   }
 
   // Waits in `polls` (LongPolls).

@@ -25,7 +25,6 @@
 #include "common/rpc/peers/controller_route.h"
 #include "common/rpc/server/grpc_server.h"
 #include "common/types/error.h"
-#include "services/shardctl/cluster_service.h"
 #include "services/shardctl/control/watch_calls.h"
 #include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
@@ -39,6 +38,10 @@ namespace {
 constexpr char kService[] = "shardctl";
 constexpr absl::Duration kShutdownGrace = absl::Seconds(1);
 constexpr absl::Duration kHandOverPatience = absl::Seconds(1);
+
+std::unique_ptr<StateMachine> MakeOfflineMachine(const MemberIdentity& identity) {
+  return std::make_unique<ConfigMachine>(identity.shard_count);
+}
 
 }  // namespace
 
@@ -65,19 +68,12 @@ absl::StatusOr<std::string> Format(FileSystem& fs, const Options& options) {
 }
 
 absl::Status Grow(FileSystem& fs, const Options& options) {
-  return GrowMember(fs, options.folder, kService, options.voters,
-                    [](const MemberIdentity& identity) {
-                      return std::make_unique<ConfigMachine>(identity.shard_count);
-                    });
+  return GrowMember(fs, options.folder, kService, options.voters, MakeOfflineMachine);
 }
 
 absl::Status Recover(FileSystem& fs, const Options& options) {
-  return RecoverMember(
-      fs, options.folder, kService, options.advertise,
-      [](const MemberIdentity& identity) {
-        return std::make_unique<ConfigMachine>(identity.shard_count);
-      },
-      WithSkippedGroupIds);
+  return RecoverMember(fs, options.folder, kService, options.advertise, MakeOfflineMachine,
+                       WithSkippedGroupIds);
 }
 
 absl::Status ReadStoredCluster(FileSystem& fs, const Options& options,
@@ -116,11 +112,11 @@ struct Server::State {
   PoolWatches pool_watches_;
   WatchedMachine watched_;
   LogCalls calls_;
-  ShardctlService service_;
-  PoolService pools_;
+  const std::unique_ptr<grpc::Service> service_;
+  const std::unique_ptr<grpc::Service> pools_;
   BackupService backup_;
   MembershipService membership_;
-  ClusterService cluster_;
+  const std::unique_ptr<grpc::Service> cluster_;
   std::unique_ptr<GrpcRaftTransport> transport_;
   std::unique_ptr<GrpcServer> port_;
   std::unique_ptr<RaftLog> log_;         // used on the executor
@@ -139,11 +135,12 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
       watched_(machine_, watches_, pool_watches_),
       calls_(*executor_, {kService, identity().cluster_id, identity().Addresses(), identity().node,
                           DeviceIdOfDirectory(fs, folder_->log_folder())}),
-      service_(calls_, machine_, watches_, options.security),
-      pools_(calls_, machine_, pool_watches_),
+      service_(MakeShardctlService(calls_, machine_, watches_, options.security)),
+      pools_(MakePoolService(calls_, machine_, pool_watches_)),
       backup_(*executor_, identity(), machine_),
       membership_(*executor_, identity()),
-      cluster_(calls_, machine_, options.security, [this] { return membership_.members(); }),
+      cluster_(MakeClusterService(calls_, machine_, options.security,
+                                  [this] { return membership_.members(); })),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {
   calls_.SetControllers([this] { return Controllers(); });
   calls_.SetCallerCheck([this](const Caller& caller) {
@@ -164,8 +161,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   auto server = std::make_unique<State>(fs, options, std::move(folder));
   std::vector<grpc::Service*> services = options.node_services;
   services.insert(services.end(),
-                  {&server->service_, &server->pools_, &server->backup_, &server->membership_,
-                   &server->cluster_, server->transport_->service()});
+                  {server->service_.get(), server->pools_.get(), &server->backup_,
+                   &server->membership_, server->cluster_.get(), server->transport_->service()});
   ASSIGN_OR_RETURN(server->port_,
                    GrpcServer::Start(options.listen.empty() ? address : options.listen, services));
   RETURN_IF_ERROR(server->OpenLog(fs, options, std::move(on_failure)));

@@ -67,6 +67,12 @@ class LogRpcs {
     return reactor;
   }
 
+  // The same for a call that needs no check, and is answered with NotServing if it is dropped.
+  template <typename Work>
+  grpc::ServerUnaryReactor* Start(grpc::CallbackServerContext* context, Work work) const {
+    return Start(context, absl::OkStatus(), NotServing(), std::move(work));
+  }
+
   // then(UnaryAnswer) runs when everything committed before has been applied, if this node leads.
   template <typename Then>
   void BehindBarrier(UnaryAnswer answer, Then then) const {

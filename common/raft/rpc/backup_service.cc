@@ -29,30 +29,27 @@ void BackupService::Attach(ReplicatedLog* log) {
 grpc::ServerUnaryReactor* BackupService::BeginExport(grpc::CallbackServerContext* context,
                                                      const v1::BeginExportRequest*,
                                                      v1::BeginExportResponse* response) {
-  return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
-                     [this, response](UnaryAnswer call) {
-                       rpcs_.BehindBarrier(std::move(call), [this, response](UnaryAnswer ready) {
-                         ready.Finish(Begin(*response));
-                       });
-                     });
+  return rpcs_.Start(context, [this, response](UnaryAnswer call) {
+    rpcs_.BehindBarrier(std::move(call),
+                        [this, response](UnaryAnswer ready) { ready.Finish(Begin(*response)); });
+  });
 }
 
 grpc::ServerUnaryReactor* BackupService::ReadExport(grpc::CallbackServerContext* context,
                                                     const v1::ReadExportRequest* request,
                                                     v1::ReadExportResponse* response) {
-  return rpcs_.Start(
-      context, absl::OkStatus(), rpcs_.NotServing(),
-      [this, request, response](UnaryAnswer call) { Read(*request, *response, std::move(call)); });
+  return rpcs_.Start(context, [this, request, response](UnaryAnswer call) {
+    Read(*request, *response, std::move(call));
+  });
 }
 
 grpc::ServerUnaryReactor* BackupService::EndExport(grpc::CallbackServerContext* context,
                                                    const v1::EndExportRequest* request,
                                                    v1::EndExportResponse*) {
-  return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
-                     [this, request](UnaryAnswer call) {
-                       End(request->export_id());
-                       call.Finish(absl::OkStatus());
-                     });
+  return rpcs_.Start(context, [this, request](UnaryAnswer call) {
+    End(request->export_id());
+    call.Finish(absl::OkStatus());
+  });
 }
 
 absl::Status BackupService::Begin(v1::BeginExportResponse& response) {

@@ -55,11 +55,10 @@ bool MembershipService::IsOwnAddress(const std::string& address) const {
 grpc::ServerUnaryReactor* MembershipService::GetMembers(grpc::CallbackServerContext* context,
                                                         const v1::GetMembersRequest*,
                                                         v1::GetMembersResponse* response) {
-  return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
-                     [this, response](UnaryAnswer call) {
-                       if (log_ != nullptr) *response = log_->DescribeMembers();
-                       call.Finish(log_ != nullptr ? absl::OkStatus() : rpcs_.NotServing());
-                     });
+  return rpcs_.Start(context, [this, response](UnaryAnswer call) {
+    if (log_ != nullptr) *response = log_->DescribeMembers();
+    call.Finish(log_ != nullptr ? absl::OkStatus() : rpcs_.NotServing());
+  });
 }
 
 grpc::ServerUnaryReactor* MembershipService::ChangeMembers(grpc::CallbackServerContext* context,
@@ -77,18 +76,17 @@ grpc::ServerUnaryReactor* MembershipService::ChangeMembers(grpc::CallbackServerC
 grpc::ServerUnaryReactor* MembershipService::ReadSnapshot(grpc::CallbackServerContext* context,
                                                           const v1::ReadSnapshotRequest* request,
                                                           v1::ReadSnapshotResponse* response) {
-  return rpcs_.Start(
-      context, absl::OkStatus(), rpcs_.NotServing(), [this, request, response](UnaryAnswer call) {
-        if (log_ == nullptr || request->index() != 0) {
+  return rpcs_.Start(context, [this, request, response](UnaryAnswer call) {
+    if (log_ == nullptr || request->index() != 0) {
+      ReadPage(*request, response, std::move(call));
+      return;
+    }
+    // If that fails, the previous snapshot may do.
+    log_->TakeSnapshot(
+        [this, request, response, call = std::move(call)](const absl::Status&) mutable {
           ReadPage(*request, response, std::move(call));
-          return;
-        }
-        // If that fails, the previous snapshot may do.
-        log_->TakeSnapshot(
-            [this, request, response, call = std::move(call)](const absl::Status&) mutable {
-              ReadPage(*request, response, std::move(call));
-            });
-      });
+        });
+  });
 }
 
 void MembershipService::ReadPage(const v1::ReadSnapshotRequest& request,

@@ -344,34 +344,33 @@ v1::NodeStorageStatus MasterService::DescribeNodeStorage() const {
 grpc::ServerUnaryReactor* MasterService::GetGroupStatus(Context* context,
                                                         const v1::GetGroupStatusRequest*,
                                                         v1::GetGroupStatusResponse* response) {
-  return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
-                     [this, response](UnaryAnswer answer) {
-                       // Until there is a log, the machine may be in the hands of its recovery.
-                       if (!rpcs_.DescribeMember(*response)) {
-                         answer.Finish(CheckLeading());
-                         return;
-                       }
-                       response->set_group_id(machine_.group().value());
-                       response->set_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
-                       response->set_is_leader(proposer_.leading());
-                       response->set_config_version(machine_.config_version().value());
-                       const MasterMachine::Counts counts = machine_.Count();
-                       response->set_shard_count(static_cast<uint32_t>(counts.shards));
-                       response->set_object_count(counts.objects);
-                       response->set_chunk_count(counts.chunks);
-                       response->set_draft_count(counts.drafts);
-                       response->set_doomed_count(counts.doomed);
-                       response->set_session_count(counts.sessions);
-                       response->set_resident_bytes(ResidentBytes());
-                       if (node_storage_) *response->mutable_node_storage() = DescribeNodeStorage();
-                       if (member_.leader() != nullptr) {
-                         const LocationPlanner::Health& health = leader().locations.health();
-                         response->set_chunks_without_live_replica(health.without_live_replica);
-                         response->set_chunks_below_wanted(health.below_wanted);
-                         response->set_shards_unsettled(leader().fleet.CountUnsettled());
-                       }
-                       answer.Finish(absl::OkStatus());
-                     });
+  return rpcs_.Start(context, [this, response](UnaryAnswer answer) {
+    // Until there is a log, the machine may be in the hands of its recovery.
+    if (!rpcs_.DescribeMember(*response)) {
+      answer.Finish(CheckLeading());
+      return;
+    }
+    response->set_group_id(machine_.group().value());
+    response->set_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
+    response->set_is_leader(proposer_.leading());
+    response->set_config_version(machine_.config_version().value());
+    const MasterMachine::Counts counts = machine_.Count();
+    response->set_shard_count(static_cast<uint32_t>(counts.shards));
+    response->set_object_count(counts.objects);
+    response->set_chunk_count(counts.chunks);
+    response->set_draft_count(counts.drafts);
+    response->set_doomed_count(counts.doomed);
+    response->set_session_count(counts.sessions);
+    response->set_resident_bytes(ResidentBytes());
+    if (node_storage_) *response->mutable_node_storage() = DescribeNodeStorage();
+    if (member_.leader() != nullptr) {
+      const LocationPlanner::Health& health = leader().locations.health();
+      response->set_chunks_without_live_replica(health.without_live_replica);
+      response->set_chunks_below_wanted(health.below_wanted);
+      response->set_shards_unsettled(leader().fleet.CountUnsettled());
+    }
+    answer.Finish(absl::OkStatus());
+  });
 }
 
 }  // namespace ballast::master

@@ -11,8 +11,11 @@
 #include "common/env/executor.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/server/grpc_server.h"
-#include "services/shardctl/cluster_service.h"
+#include "protos/cluster_service.grpc.pb.h"
+#include "protos/pool_service.grpc.pb.h"
+#include "protos/shardctl_service.grpc.pb.h"
 #include "services/shardctl/control/watch_calls.h"
+#include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
 #include "services/shardctl/shardctl_service.h"
 #include "tests/support/local_log.h"
@@ -40,9 +43,9 @@ class Node {
       watches_.FailAll(status);
       pool_watches_.FailAll(status);
     });
-    service_ = std::make_unique<ShardctlService>(*calls_, machine_, watches_);
-    pools_ = std::make_unique<PoolService>(*calls_, machine_, pool_watches_);
-    cluster_ = std::make_unique<ClusterService>(*calls_, machine_, nullptr,
+    service_ = MakeShardctlService(*calls_, machine_, watches_);
+    pools_ = MakePoolService(*calls_, machine_, pool_watches_);
+    cluster_ = MakeClusterService(*calls_, machine_, nullptr,
                                                 [] { return v1::GetMembersResponse(); });
     auto server = GrpcServer::Start(listen, {service_.get(), pools_.get(), cluster_.get()});
     CHECK_OK(server.status());
@@ -104,9 +107,9 @@ class Node {
   PoolWatches pool_watches_{*executor_, machine_};
   WatchedMachine watched_{machine_, watches_, pool_watches_};
   std::unique_ptr<LogCalls> calls_;
-  std::unique_ptr<ShardctlService> service_;
-  std::unique_ptr<PoolService> pools_;
-  std::unique_ptr<ClusterService> cluster_;
+  std::unique_ptr<grpc::Service> service_;
+  std::unique_ptr<grpc::Service> pools_;
+  std::unique_ptr<grpc::Service> cluster_;
   std::unique_ptr<testing::LocalLog> log_;
   std::unique_ptr<GrpcServer> server_;
   std::string image_;
