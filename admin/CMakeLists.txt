@@ -37,7 +37,6 @@ if(BALLAST_GRPC)
       console/console.cc console/logins.cc console/routes.cc
       methods/call.cc
       methods/buckets/bucket_status.cc methods/buckets/buckets.cc methods/buckets/key_history.cc
-      methods/buckets/forks.cc
       methods/buckets/snapshots.cc methods/buckets/undo.cc methods/buckets/webhooks.cc
       methods/cluster/checks.cc methods/cluster/classes.cc methods/cluster/configuration.cc
       methods/cluster/encryption.cc methods/cluster/members.cc methods/cluster/nodes.cc methods/cluster/protection.cc

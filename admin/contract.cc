@@ -24,6 +24,12 @@ std::string RoleWord(api::Access::Role role) {
   return absl::AsciiStrToLower(absl::StripPrefix(api::Access::Role_Name(role), "ROLE_"));
 }
 
+// The action that the method's field `disabled` needs instead of the declared one; empty: none.
+absl::string_view StatusActionOf(const Method& method) {
+  if (method.name() == "UpdateUser") return "admin:EnableUser";
+  return method.name() == "PutUserGroup" ? "admin:EnableGroup" : "";
+}
+
 std::string NeededKeyText(const Method& method) {
   return method.name() +
          (method.access().key() == api::Access::KEY_READ_ONLY
@@ -164,11 +170,6 @@ std::vector<NeededAction> ActionsOfRequest(const Method& method, const Message& 
 }
 
 }  // namespace
-
-absl::string_view StatusActionOf(const Method& method) {
-  if (method.name() == "UpdateUser") return "admin:EnableUser";
-  return method.name() == "PutUserGroup" ? "admin:EnableGroup" : "";
-}
 
 std::string BucketOfRequest(const Message& request) {
   const auto text = [&request](const std::string& name) {

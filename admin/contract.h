@@ -97,9 +97,6 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant);
 
 // The part of a call's authorization that depends on its request. Pure.
 
-// The action that the method's field `disabled` needs instead of the declared one; empty: none.
-absl::string_view StatusActionOf(const Method& method);
-
 // Empty if the request is not confined to one bucket.
 std::string BucketOfRequest(const Message& request);
 

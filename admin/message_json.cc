@@ -307,10 +307,6 @@ std::string JsonText(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-absl::StatusOr<nlohmann::json> ParseJson(absl::string_view text) {
-  return ParseJson(text, SIZE_MAX);
-}
-
 absl::StatusOr<nlohmann::json> ParseJson(absl::string_view text, size_t values_max) {
   const JsonShape shape = ShapeOfJson(text);
   if (shape.depth_max > kJsonNestingMax) return InvalidArgument("the JSON is nested too deeply");

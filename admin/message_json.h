@@ -24,10 +24,8 @@ Json ToJson(const Message& message);
 // One line. Invalid UTF-8 is replaced.
 std::string JsonText(const Json& json);
 
-// INVALID_ARGUMENT if it is malformed or nested too deeply.
-absl::StatusOr<nlohmann::json> ParseJson(absl::string_view text);
-// Also if it has more values than that.
-absl::StatusOr<nlohmann::json> ParseJson(absl::string_view text, size_t values_max);
+// INVALID_ARGUMENT if it is malformed, nested too deeply or has too many values.
+absl::StatusOr<nlohmann::json> ParseJson(absl::string_view text, size_t values_max = SIZE_MAX);
 
 enum class UnknownFields { kReject, kIgnore };
 // Merges `json` into `message`. Numbers may also be strings, and null is absent. INVALID_ARGUMENT

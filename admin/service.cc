@@ -21,7 +21,7 @@
 #include "catalog/protocol/request.h"
 #include "catalog/protocol/s3_error.h"
 #include "client/credentials.h"
-#include "client/master/retry_scope.h"
+#include "client/master/retry_loop.h"
 #include "client/public/options.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
@@ -165,8 +165,8 @@ absl::Status Service::Run(const Method& method, const Requester& requester, Read
       detail = detail.substr(0, kLoggedRequestBytesMax) + "...";
     if (const std::string more = held == nullptr ? "" : OutcomeDetail(*held); !more.empty())
       absl::StrAppend(&detail, detail.empty() ? "" : " ", more);
-    AuditCall(requester, "ballast " + method.access().command(), method.name(), detail,
-              RealClock().SteadyNow() - started, outcome);
+    Audit(requester, "ballast " + method.access().command(), detail,
+          RealClock().SteadyNow() - started, outcome, method.name());
   };
   SteadyTime checked = started;
   const auto send = [&](const Message& response) -> absl::Status {
@@ -251,14 +251,8 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
 }
 
 void Service::Audit(const Requester& requester, const std::string& operation,
-                    const std::string& detail, absl::Duration elapsed,
-                    const absl::Status& outcome) {
-  AuditCall(requester, operation, "", detail, elapsed, outcome);
-}
-
-void Service::AuditCall(const Requester& requester, const std::string& operation,
-                        absl::string_view admin_method, const std::string& detail,
-                        absl::Duration elapsed, const absl::Status& outcome) {
+                    const std::string& detail, absl::Duration elapsed, const absl::Status& outcome,
+                    absl::string_view admin_method) {
   const s3::S3Error error = outcome.ok() ? s3::S3Error{"", 200} : HttpErrorOf(outcome);
   s3::RequestRecord record = RecordOf(requester, elapsed, error);
   record.method = "POST";

@@ -72,7 +72,8 @@ class Service {
 
   // Writes a line to the audit log.
   void Audit(const Requester& requester, const std::string& operation, const std::string& detail,
-             absl::Duration elapsed, const absl::Status& outcome);
+             absl::Duration elapsed, const absl::Status& outcome,
+             absl::string_view admin_method = "");
 
   // Cancels running and later calls.
   void Stop() { stop_.Cancel(); }
@@ -80,9 +81,6 @@ class Service {
   s3::Router& router() { return router_; }
 
  private:
-  void AuditCall(const Requester& requester, const std::string& operation,
-                 absl::string_view admin_method, const std::string& detail, absl::Duration elapsed,
-                 const absl::Status& outcome);
   absl::Status Execute(const Method& method, const Requester& requester, Reach reach,
                        const Message& request, client::Cancellation* cancel, Emit emit);
 

@@ -157,6 +157,11 @@ client::ClusterStatus StatusOf(const api::ListServersResponse& response) {
   return ReadServers(response);
 }
 
+void SortFindings(api::GetStatusResponse& status) {
+  std::stable_sort(status.mutable_findings()->begin(), status.mutable_findings()->end(),
+                   [](const auto& a, const auto& b) { return a.severity() > b.severity(); });
+}
+
 api::ShardMap ShardMapOf(const v1::QueryResponse& cluster, const std::vector<uint32_t>& shards) {
   const auto& owners = cluster.configuration().shard_owner();
   api::ShardMap map;

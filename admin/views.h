@@ -31,6 +31,9 @@ api::ListServersResponse ServersResponse(const client::ClusterStatus& status, bo
 client::ClusterStatus StatusOf(const api::GetStatusResponse& response);
 client::ClusterStatus StatusOf(const api::ListServersResponse& response);
 
+// The most severe come first.
+void SortFindings(api::GetStatusResponse& status);
+
 // `shards` empty: all.
 api::ShardMap ShardMapOf(const v1::QueryResponse& cluster,
                          const std::vector<uint32_t>& shards = {});

@@ -4,9 +4,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "admin/methods/buckets/forks.h"
-#include "admin/methods/buckets/snapshots.h"
-#include "admin/methods/cluster/rotation.h"
 #include "client/master/writer_scope.h"
 #include "common/base/check.h"
 #include "common/base/steady_time.h"
@@ -61,30 +58,19 @@ void Handlers::Insert(const Message& request, const Message& response, bool stre
 absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
   static const Handlers* const kHandlers = [] {
     auto* const handlers = new Handlers;
-    for (const auto add : {AddStatusMethods,       AddServerMethods,
-                           AddProtectionMethods,   AddClassMethods,
-                           AddMaintenanceMethods,  AddCheckMethods,
-                           AddShardMethods,        AddPoolMethods,
-                           AddNodeMethods,         AddMemberMethods,
-                           AddSecurityMethods,     AddIdentityMethods,
-                           AddKeyMethods,          AddNamedPolicyMethods,
-                           AddUserGroupMethods,    AddIdentityTransferMethods,
-                           AddExplainAccessMethod, AddBucketMethods,
-                           AddRewindMethod,        AddWebhookMethods,
-                           AddEncryptionMethods,   AddOpenIdMethods,
-                           AddStandbyMethods,      AddDestinationMethods,
-                           AddReplicationMethods,  AddReplicationProgressMethods})
+    for (const auto add :
+         {AddStatusMethods,      AddServerMethods,       AddProtectionMethods,
+          AddClassMethods,       AddCheckMethods,        AddNodeMethods,
+          AddMemberMethods,      AddSecurityMethods,     AddIdentityMethods,
+          AddKeyMethods,         AddNamedPolicyMethods,  AddIdentityTransferMethods,
+          AddUserGroupMethods,   AddExplainAccessMethod, AddBucketMethods,
+          AddSnapshotMethods,    AddEncryptionMethods,   AddWebhookMethods,
+          AddOpenIdMethods,      AddStandbyMethods,      AddDestinationMethods,
+          AddReplicationMethods, AddLdapMethods,         AddReplicationProgressMethods,
+          AddUndoMethods,        AddUsageMethod,         AddConfigMethods,
+          AddIntegrationMethods}) {
       add(*handlers);
-    AddBucketOperationMethods(*handlers);
-    AddSnapshotMethods(*handlers);
-    AddForkMethods(*handlers);
-    AddLdapMethods(*handlers);
-    AddUndoMethods(*handlers);
-    AddUsageMethod(*handlers);
-    AddSwitchMethods(*handlers);
-    AddConfigMethods(*handlers);
-    AddIntegrationMethods(*handlers);
-    AddRotationMethods(*handlers);
+    }
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());
     return handlers;
   }();

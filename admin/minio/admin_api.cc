@@ -19,6 +19,7 @@
 #include "s3/router.h"
 
 namespace ballast::admin::minio {
+namespace {
 
 enum RouteTrait {
   kEncryptedRequest = 1,
@@ -39,11 +40,6 @@ struct Route {
 
   bool Has(RouteTrait trait) const { return (traits & trait) != 0; }
 };
-
-// The error for a path without a route, which names its replacement.
-absl::Status RefuseRoute(absl::string_view path);
-
-namespace {
 
 constexpr Route kRoutes[] = {
     {"PUT", "add-user", "admin:CreateUser", "CreateUser", AddUser, kEncryptedRequest},
@@ -144,8 +140,6 @@ constexpr Route kRoutes[] = {
 constexpr Route kOwnSecretRoute = {"PUT",       "add-user",      "admin:CreateUser",
                                    "UpdateKey", ChangeOwnSecret, kEncryptedRequest};
 
-}  // namespace
-
 // Null if there is none.
 const Route* FindRoute(absl::string_view http_method, absl::string_view path,
                        const Exchange& exchange) {
@@ -159,13 +153,48 @@ const Route* FindRoute(absl::string_view http_method, absl::string_view path,
       exchange.query.Get("accessKey") == requester.account) {
     return &kOwnSecretRoute;
   }
-  for (const Route& route : kRoutes) {
-    if (matches(route)) return &route;
-  }
-  return nullptr;
+  const Route* const route = std::ranges::find_if(kRoutes, matches);
+  return route == std::end(kRoutes) ? nullptr : route;
 }
 
-namespace {
+// By a part of the path; the first that matches.
+constexpr std::pair<absl::string_view, absl::string_view> kRouteReplacements[] = {
+    {"ldap", "use a current mc, or 'ballast ldap'"},
+    {"idp/", "use 'ballast user list' and 'ballast key list'"},
+    {"config-history", "keep the output of 'mc admin config export'"},
+    {"healthinfo", "use 'ballast status --json'"},
+    {"heal", "repair is automatic; see 'ballast status', 'ballast fsck' and 'ballast repair'"},
+    {"bucket-metadata", "use 'ballast import', 'ballast apply' or 'ballast backup'"},
+    {"tier", "there are no tiers; 'ballast replicate add' copies objects to another store"},
+    {"job",
+     "use 'ballast import' to copy, 'ballast bucket expiry' to expire, and "
+     "'ballast encryption' to rotate keys"},
+    {"site-replication", "use 'ballast replicate add --all'"},
+    {"replication", "use 'ballast replicate status' and 'ballast replicate verify'"},
+    {"bandwidth", "use 'ballast replicate status'"},
+    {"pools", "use 'ballast disk drain' or 'ballast machine remove'"},
+    {"rebalance", "use 'ballast rebalance'"},
+    {"kms", "use 'mc admin kms key' of a current mc, or 'ballast encryption'"},
+    {"update", "install the new release, and restart one machine at a time"},
+    {"inspect", "use 'ballast explain'"},
+    {"lock", "requests take no locks; 'ballast trace' shows slow ones"},
+    {"speedtest", "use an S3 benchmark such as warp"},
+    {"profil", "use perf on the process, or 'ballast trace'"},
+    {"metrics", "use 'ballast status', or the metrics for Prometheus"},
+    {"storageinfo", "use 'mc admin info' or 'ballast disk list'"},
+    {"temporary-account", "sessions are not stored; use 'aws sts get-caller-identity'"},
+    {"revoke-tokens", "disable the key or the user, which ends their sessions"},
+    {"", "'ballast --help' lists the administrative commands"},
+};
+
+// The error for a path without a route, which names its replacement.
+absl::Status RefuseRoute(absl::string_view path) {
+  const auto* row = kRouteReplacements;
+  while (!absl::StrContains(path, row->first)) ++row;
+  return s3::MakeError(kUnknownRoute,
+                       absl::StrCat("Ballast does not implement MinIO's '",
+                                    path.substr(0, kQuotedNameBytesMax), "': ", row->second));
+}
 
 // By the head alone, whose signature covers the declared hash of the body.
 absl::StatusOr<s3::Caller> Identify(const s3::Request& request, Exchange& exchange) {
@@ -274,48 +303,6 @@ void AdminApi::Handle(const s3::Request& request, s3::Response& response) const 
                                        {"Message", std::string(status.message())},
                                        {"RequestId", exchange.requester.request_id}}))
       .IgnoreError();
-}
-
-namespace {
-
-// By a part of the path; the first that matches.
-constexpr std::pair<absl::string_view, absl::string_view> kRouteReplacements[] = {
-    {"ldap", "use a current mc, or 'ballast ldap'"},
-    {"idp/", "use 'ballast user list' and 'ballast key list'"},
-    {"config-history", "keep the output of 'mc admin config export'"},
-    {"healthinfo", "use 'ballast status --json'"},
-    {"heal", "repair is automatic; see 'ballast status', 'ballast fsck' and 'ballast repair'"},
-    {"bucket-metadata", "use 'ballast import', 'ballast apply' or 'ballast backup'"},
-    {"tier", "there are no tiers; 'ballast replicate add' copies objects to another store"},
-    {"job",
-     "use 'ballast import' to copy, 'ballast bucket expiry' to expire, and "
-     "'ballast encryption' to rotate keys"},
-    {"site-replication", "use 'ballast replicate add --all'"},
-    {"replication", "use 'ballast replicate status' and 'ballast replicate verify'"},
-    {"bandwidth", "use 'ballast replicate status'"},
-    {"pools", "use 'ballast disk drain' or 'ballast machine remove'"},
-    {"rebalance", "use 'ballast rebalance'"},
-    {"kms", "use 'mc admin kms key' of a current mc, or 'ballast encryption'"},
-    {"update", "install the new release, and restart one machine at a time"},
-    {"inspect", "use 'ballast explain'"},
-    {"lock", "requests take no locks; 'ballast trace' shows slow ones"},
-    {"speedtest", "use an S3 benchmark such as warp"},
-    {"profil", "use perf on the process, or 'ballast trace'"},
-    {"metrics", "use 'ballast status', or the metrics for Prometheus"},
-    {"storageinfo", "use 'mc admin info' or 'ballast disk list'"},
-    {"temporary-account", "sessions are not stored; use 'aws sts get-caller-identity'"},
-    {"revoke-tokens", "disable the key or the user, which ends their sessions"},
-    {"", "'ballast --help' lists the administrative commands"},
-};
-
-}  // namespace
-
-absl::Status RefuseRoute(absl::string_view path) {
-  const auto* row = kRouteReplacements;
-  while (!absl::StrContains(path, row->first)) ++row;
-  return s3::MakeError(kUnknownRoute,
-                       absl::StrCat("Ballast does not implement MinIO's '",
-                                    path.substr(0, kQuotedNameBytesMax), "': ", row->second));
 }
 
 }  // namespace ballast::admin::minio

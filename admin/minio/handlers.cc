@@ -22,17 +22,13 @@ std::string Exchange::RootUser() const {
                                                              : requester.access_key_id;
 }
 
-absl::Status Exchange::Run(const Message& request, Message& response) const {
+absl::Status Exchange::Run(const Message& request, Emit emit) const {
   RETURN_IF_ERROR(CheckUtf8Fields(request, /*also_bytes=*/false));
   const auto read = [&request](Message& copy) {
     copy.CopyFrom(request);
     return absl::OkStatus();
   };
-  const auto keep = [&response](const Message& result) {
-    response.CopyFrom(result);
-    return absl::OkStatus();
-  };
-  return BlameServer(service.Run(Method::Of(request), requester, read, nullptr, keep));
+  return BlameServer(service.Run(Method::Of(request), requester, read, nullptr, emit));
 }
 
 absl::Status Recode(const absl::Status& status, absl::StatusCode from, const s3::ErrorCode& to) {

@@ -43,13 +43,16 @@ struct Exchange {
   absl::StatusOr<Response> Call(const Message& request,
                                 const absl::Status& not_found = absl::OkStatus()) const {
     Response response;
-    const absl::Status status = Run(request, response);
+    const absl::Status status = Run(request, [&response](const Message& result) {
+      response.CopyFrom(result);
+      return absl::OkStatus();
+    });
     if (status.ok()) return response;
     return absl::IsNotFound(status) && !not_found.ok() ? not_found : status;
   }
 
- private:
-  absl::Status Run(const Message& request, Message& response) const;
+  // The same for any number of responses.
+  absl::Status Run(const Message& request, Emit emit) const;
 };
 
 // Gives an error with the code `from` that of `to`, and keeps its message.
@@ -83,9 +86,8 @@ Body UpdateGroupMembers(Exchange& exchange);
 Body DescribeGroup(Exchange& exchange);
 Body ListGroups(Exchange& exchange);
 Body SetGroupStatus(Exchange& exchange);
-// NoSuchUser and NoSuchGroup.
+// NoSuchUser.
 absl::StatusOr<api::User> ReadUser(const Exchange& exchange, const std::string& name);
-absl::StatusOr<api::UserGroup> ReadGroup(const Exchange& exchange, const std::string& name);
 absl::StatusOr<api::ListUsersResponse> ReadUsers(const Exchange& exchange);
 
 // policies.cc
@@ -101,11 +103,6 @@ Body ListLdapPolicyEntities(Exchange& exchange);
 
 // ldap.cc
 Body RevokeLdapSessions(Exchange& exchange);
-absl::StatusOr<api::AttachPoliciesResponse> ChangeLdapPolicies(
-    const Exchange& exchange, const api::AttachPoliciesRequest& change);
-// Adds what the query selects. With `only_dns`, it takes no user's name for a login name.
-absl::Status AddLdapEntities(const Exchange& exchange, bool only_dns, Value& result,
-                             std::map<std::string, Value>& by_policy);
 
 // idp_config.cc
 Body AddIdp(Exchange& exchange);

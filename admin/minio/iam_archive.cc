@@ -680,10 +680,8 @@ absl::StatusOr<ArchiveFiles> UnzipUploadedArchive(absl::string_view zip) {
   // No export comes near this density.
   const size_t values_max = bytes_max / 12;
   size_t values = 0;
-  for (const auto& [name, text] : files) {
-    values += std::count_if(text.begin(), text.end(),
-                            [](char c) { return c == ',' || c == '[' || c == '{'; });
-  }
+  for (const auto& [name, text] : files)
+    values += absl::c_count_if(text, [](char c) { return c == ',' || c == '[' || c == '{'; });
   if (values > values_max)
     return DamagedArchive(absl::StrCat("it holds more than ", values_max, " values"));
   return files;

@@ -268,15 +268,9 @@ absl::Status SendStreamed(s3::Response& response, const Value& value) {
 
 Body RelayStream(Exchange& exchange, const Message& request,
                  absl::FunctionRef<Value(const Message&)> translate) {
-  const auto read = [&request](Message& copy) {
-    copy.CopyFrom(request);
-    return absl::OkStatus();
-  };
-  const auto send = [&](const Message& response) {
+  RETURN_IF_ERROR(exchange.Run(request, [&](const Message& response) {
     return SendStreamed(*exchange.reply, translate(response));
-  };
-  RETURN_IF_ERROR(BlameServer(
-      exchange.service.Run(Method::Of(request), exchange.requester, read, nullptr, send)));
+  }));
   return std::string();
 }
 

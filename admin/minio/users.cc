@@ -22,6 +22,12 @@
 namespace ballast::admin::minio {
 namespace {
 
+absl::StatusOr<api::UserGroup> ReadGroup(const Exchange& exchange, const std::string& name) {
+  api::GetUserGroupRequest request;
+  request.set_name(name);
+  return exchange.Call<api::UserGroup>(request, NoSuchGroup());
+}
+
 Value InfoOf(const api::User& user) {
   Value info = {{"status", StatusText(user.disabled())},
                 {"updatedAt", TimeText(user.created_unix_ms())}};
@@ -42,12 +48,6 @@ absl::StatusOr<api::ListUsersResponse> ReadUsers(const Exchange& exchange) {
   api::ListUsersRequest request;
   request.set_omit_rights(true);
   return exchange.Call<api::ListUsersResponse>(request);
-}
-
-absl::StatusOr<api::UserGroup> ReadGroup(const Exchange& exchange, const std::string& name) {
-  api::GetUserGroupRequest request;
-  request.set_name(name);
-  return exchange.Call<api::UserGroup>(request, NoSuchGroup());
 }
 
 Body AddUser(Exchange& exchange) {
@@ -174,6 +174,88 @@ Body SetGroupStatus(Exchange& exchange) {
 namespace {
 
 std::string NowText() { return TimeText(absl::ToUnixMillis(RealClock().WallNow())); }
+
+// The policies of directory users.
+
+using LdapMappings = std::map<std::string, api::LdapMapping>;  // by MappingName
+
+Value LdapGroupEntity(const api::LdapMapping& mapping) {
+  return {{"group", mapping.dn()}, {"policies", ListOf(mapping.policies())}};
+}
+
+void AddLdapUserEntities(const api::ListLdapPoliciesRequest& request,
+                         const api::ListLdapPoliciesResponse& listed, const LdapMappings& mappings,
+                         Value& result) {
+  std::map<std::string, Value> users;
+  for (const std::string& dn : request.users()) users[MappingName(dn, /*group=*/false)];
+  for (const auto& membership : listed.memberships()) {
+    Value& user = users[MappingName(membership.dn(), /*group=*/false)];
+    user = {{"user", membership.dn()}, {"policies", nullptr}};
+    for (const std::string& dn : membership.groups()) {
+      user["memberOfMappings"].push_back(
+          LdapGroupEntity(mappings.at(MappingName(dn, /*group=*/true))));
+    }
+  }
+  for (auto& [name, user] : users) {
+    if (const auto own = mappings.find(name); own != mappings.end()) {
+      user["user"] = own->second.dn();
+      user["policies"] = ListOf(own->second.policies());
+    } else if (!user.contains("memberOfMappings")) {
+      continue;
+    }
+    result["userMappings"].push_back(std::move(user));
+  }
+}
+
+absl::StatusOr<api::AttachPoliciesResponse> ChangeLdapPolicies(
+    const Exchange& exchange, const api::AttachPoliciesRequest& change) {
+  for (const std::string& name : change.attach()) {
+    api::GetNamedPolicyRequest policy;
+    policy.set_name(name);
+    RETURN_IF_ERROR(exchange.Call<api::NamedPolicy>(policy, NoSuchPolicy()).status());
+  }
+  api::AttachLdapPoliciesRequest request;
+  change.has_group() ? request.set_group(change.group()) : request.set_user(change.user());
+  *request.mutable_attach() = change.attach();
+  *request.mutable_detach() = change.detach();
+  request.set_detach_others(change.detach_others());
+  const auto changed = exchange.Call<api::AttachLdapPoliciesResponse>(request);
+  RETURN_IF_ERROR(Recode(changed.status(), absl::StatusCode::kNotFound,
+                         change.has_group() ? kUnknownGroup : kUnknownUser));
+  api::AttachPoliciesResponse response;
+  *response.mutable_attached() = changed->attached();
+  *response.mutable_detached() = changed->detached();
+  return response;
+}
+
+// Adds what the query selects. With `only_dns`, it takes no user's name for a login name.
+absl::Status AddLdapEntities(const Exchange& exchange, bool only_dns, Value& result,
+                             std::map<std::string, Value>& by_policy) {
+  api::ListLdapPoliciesRequest request;
+  bool has_filter = false;
+  for (const s3::QueryParameter& one : exchange.query.parameters()) {
+    if (one.name == "user" && (!only_dns || IsDn(one.value))) request.add_users(one.value);
+    if (one.name == "group") request.add_groups(one.value);
+    if (one.name == "policy") request.add_policies(one.value);
+    has_filter |= one.name == "user" || one.name == "group" || one.name == "policy";
+  }
+  ASSIGN_OR_RETURN(const auto listed, exchange.Call<api::ListLdapPoliciesResponse>(request));
+  std::set<std::string> groups;
+  for (const std::string& dn : request.groups()) groups.insert(MappingName(dn, /*group=*/true));
+  LdapMappings mappings;
+  for (const api::LdapMapping& mapping : listed.mappings()) {
+    const std::string name = MappingName(mapping.dn(), mapping.group());
+    mappings[name] = mapping;
+    if (groups.contains(name)) result["groupMappings"].push_back(LdapGroupEntity(mapping));
+    for (const std::string& policy : mapping.policies()) {
+      if (has_filter && !absl::c_linear_search(request.policies(), policy)) continue;
+      by_policy[policy]["policy"] = policy;
+      by_policy[policy][mapping.group() ? "groups" : "users"].push_back(mapping.dn());
+    }
+  }
+  AddLdapUserEntities(request, listed, mappings, result);
+  return absl::OkStatus();
+}
 
 // Of the user or the group, whichever is not empty.
 absl::StatusOr<api::AttachPoliciesResponse> ChangePolicies(const Exchange& exchange,
@@ -325,91 +407,6 @@ Body ListPolicyEntities(Exchange& exchange) {
 
 Body ListLdapPolicyEntities(Exchange& exchange) {
   return WithLdapEntities(exchange, {{"timestamp", NowText()}}, {});
-}
-
-// The policies and sessions of directory users.
-
-namespace {
-
-using LdapMappings = std::map<std::string, api::LdapMapping>;  // by MappingName
-
-Value LdapGroupEntity(const api::LdapMapping& mapping) {
-  return {{"group", mapping.dn()}, {"policies", ListOf(mapping.policies())}};
-}
-
-void AddLdapUserEntities(const api::ListLdapPoliciesRequest& request,
-                         const api::ListLdapPoliciesResponse& listed, const LdapMappings& mappings,
-                         Value& result) {
-  std::map<std::string, Value> users;
-  for (const std::string& dn : request.users()) users[MappingName(dn, /*group=*/false)];
-  for (const auto& membership : listed.memberships()) {
-    Value& user = users[MappingName(membership.dn(), /*group=*/false)];
-    user = {{"user", membership.dn()}, {"policies", nullptr}};
-    for (const std::string& dn : membership.groups()) {
-      user["memberOfMappings"].push_back(
-          LdapGroupEntity(mappings.at(MappingName(dn, /*group=*/true))));
-    }
-  }
-  for (auto& [name, user] : users) {
-    if (const auto own = mappings.find(name); own != mappings.end()) {
-      user["user"] = own->second.dn();
-      user["policies"] = ListOf(own->second.policies());
-    } else if (!user.contains("memberOfMappings")) {
-      continue;
-    }
-    result["userMappings"].push_back(std::move(user));
-  }
-}
-
-}  // namespace
-
-absl::StatusOr<api::AttachPoliciesResponse> ChangeLdapPolicies(
-    const Exchange& exchange, const api::AttachPoliciesRequest& change) {
-  for (const std::string& name : change.attach()) {
-    api::GetNamedPolicyRequest policy;
-    policy.set_name(name);
-    RETURN_IF_ERROR(exchange.Call<api::NamedPolicy>(policy, NoSuchPolicy()).status());
-  }
-  api::AttachLdapPoliciesRequest request;
-  change.has_group() ? request.set_group(change.group()) : request.set_user(change.user());
-  *request.mutable_attach() = change.attach();
-  *request.mutable_detach() = change.detach();
-  request.set_detach_others(change.detach_others());
-  const auto changed = exchange.Call<api::AttachLdapPoliciesResponse>(request);
-  RETURN_IF_ERROR(Recode(changed.status(), absl::StatusCode::kNotFound,
-                         change.has_group() ? kUnknownGroup : kUnknownUser));
-  api::AttachPoliciesResponse response;
-  *response.mutable_attached() = changed->attached();
-  *response.mutable_detached() = changed->detached();
-  return response;
-}
-
-absl::Status AddLdapEntities(const Exchange& exchange, bool only_dns, Value& result,
-                             std::map<std::string, Value>& by_policy) {
-  api::ListLdapPoliciesRequest request;
-  bool has_filter = false;
-  for (const s3::QueryParameter& one : exchange.query.parameters()) {
-    if (one.name == "user" && (!only_dns || IsDn(one.value))) request.add_users(one.value);
-    if (one.name == "group") request.add_groups(one.value);
-    if (one.name == "policy") request.add_policies(one.value);
-    has_filter |= one.name == "user" || one.name == "group" || one.name == "policy";
-  }
-  ASSIGN_OR_RETURN(const auto listed, exchange.Call<api::ListLdapPoliciesResponse>(request));
-  std::set<std::string> groups;
-  for (const std::string& dn : request.groups()) groups.insert(MappingName(dn, /*group=*/true));
-  LdapMappings mappings;
-  for (const api::LdapMapping& mapping : listed.mappings()) {
-    const std::string name = MappingName(mapping.dn(), mapping.group());
-    mappings[name] = mapping;
-    if (groups.contains(name)) result["groupMappings"].push_back(LdapGroupEntity(mapping));
-    for (const std::string& policy : mapping.policies()) {
-      if (has_filter && !absl::c_linear_search(request.policies(), policy)) continue;
-      by_policy[policy]["policy"] = policy;
-      by_policy[policy][mapping.group() ? "groups" : "users"].push_back(mapping.dn());
-    }
-  }
-  AddLdapUserEntities(request, listed, mappings, result);
-  return absl::OkStatus();
 }
 
 Body RevokeLdapSessions(Exchange& exchange) {

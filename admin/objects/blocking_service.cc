@@ -258,11 +258,7 @@ BlockingService::Reactor* BlockingService::Begin(const google::protobuf::MethodD
     }
     reactor->Finish(ToGrpc(status));
   };
-  std::vector<std::thread> thread;
-  if (TryStartThread(thread,
-                     [end, reactor, handler = std::move(handler)] { end(handler(*reactor)); })) {
-    thread.front().detach();
-  } else {
+  if (!TryStartDetached([end, reactor, handler = std::move(handler)] { end(handler(*reactor)); })) {
     end(MakeError(v1::REASON_OVERLOADED, "the server cannot start a thread; retry later"));
   }
   return reactor;

@@ -86,8 +86,6 @@ bool IsShownEntry(absl::string_view name, bool is_signed) {
          !(is_signed && name == s3::kTaggingName);
 }
 
-}  // namespace
-
 namespace wire = v1::objects;
 
 // The S3 request that a call stands for.
@@ -128,15 +126,6 @@ class ObjectCall {
   s3::ObjectName name_;
 };
 
-absl::Status HandlePut(ObjectCall& call);
-absl::Status HandleDelete(ObjectCall& call);
-absl::Status HandleCreateBucket(ObjectCall& call);
-absl::Status HandleGet(ObjectCall& call);
-absl::Status HandleStat(ObjectCall& call);
-absl::Status HandleList(ObjectCall& call);
-
-namespace {
-
 constexpr char kSubjectMetadata[] = "ballast-subject";
 
 absl::StatusOr<s3::Caller> VerifySignature(BlockingCall& rpc, s3::Rights& rights, absl::Time now) {
@@ -171,8 +160,6 @@ absl::StatusOr<s3::Caller> VerifySignature(BlockingCall& rpc, s3::Rights& rights
   }
   return caller;
 }
-
-}  // namespace
 
 absl::Status ObjectCall::Authenticate() {
   if (!IsSignedCall(rpc.context())) {
@@ -248,113 +235,7 @@ absl::Status ObjectCall::Serve(S3Equivalent equivalent,
                          std::move(handler));
 }
 
-namespace {
-
-constexpr absl::Duration kListNodesTimeout = absl::Seconds(2);
-
-absl::Status HandleListEndpoints(ObjectCall& call) {
-  call.rpc.context().AddTrailingMetadata(kEncryptsTrailer, "1");
-  wire::ListEndpointsRequest request;
-  RETURN_IF_ERROR(call.rpc.ReadOnly(request, kMessageBytesMax));
-  v1::ListNodesRequest list;
-  list.set_stale_ok(true);
-  ASSIGN_OR_RETURN(const auto cluster,
-                   call.client.controller().Call<v1::ListNodesResponse>(list, kListNodesTimeout));
-  wire::ListEndpointsResponse response;
-  response.set_cluster_id(call.client.cluster().cluster_id());
-  for (const v1::Node& node : cluster.nodes()) {
-    if (node.state() != v1::NODE_STATE_REMOVED) response.add_endpoints(node.address());
-  }
-  return call.rpc.Write(response);
-}
-
-struct ObjectMethod {
-  absl::string_view name;
-  absl::string_view s3_method;
-  absl::string_view s3_operation;
-  absl::Status (*handler)(ObjectCall&);
-};
-constexpr ObjectMethod kObjectMethods[] = {
-    {"Put", "PUT", "PutObject", HandlePut},
-    {"Get", "GET", "GetObject", HandleGet},
-    {"Stat", "HEAD", "HeadObject", HandleStat},
-    {"List", "GET", "ListObjectsV2", HandleList},
-    {"Delete", "DELETE", "DeleteObject", HandleDelete},
-    {"CreateBucket", "PUT", "CreateBucket", HandleCreateBucket},
-    {"ListEndpoints", "", "", HandleListEndpoints},
-};
-
-constexpr absl::string_view kCredentialErrors[] = {"InvalidAccessKeyId", "SignatureDoesNotMatch",
-                                                   "RequestTimeTooSkewed", "InvalidToken",
-                                                   "ExpiredToken"};
-
-// An error travels in trailers, which clients limit to 8 KiB.
-std::string KeyForError(const std::string& key) {
-  constexpr size_t kShownBytesMax = 256;
-  return PrintableKey(key.size() > kShownBytesMax ? key.substr(0, kShownBytesMax) + "..." : key);
-}
-
-// The code and reason by which a gRPC client knows an S3 error.
-absl::Status RpcErrorOf(const s3::S3Error& error, const absl::Status& status) {
-  const absl::string_view text = status.message();
-  if (absl::c_linear_search(kCredentialErrors, error.name)) return absl::UnauthenticatedError(text);
-  if (error.name == s3::kSlowDown.name) return MakeError(v1::REASON_OVERLOADED, text);
-  if (error.name == s3::kQuotaExceeded.name) return MakeError(v1::REASON_NO_SPACE, text);
-  if (absl::StartsWith(error.name, "BucketAlready")) return absl::AlreadyExistsError(text);
-  if (error.name == s3::kOperationAborted.name) return absl::AbortedError(text);
-  if (error.http_status == 409 || error.http_status == 501)
-    return absl::FailedPreconditionError(text);
-  return error.http_status == 400 ? InvalidArgument(text) : status;
-}
-
-}  // namespace
-
-const google::protobuf::ServiceDescriptor& ObjectServiceDescriptor() {
-  return *wire::PutRequest::descriptor()->file()->service(0);
-}
-
-absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
-                              ObjectCallSummary& summary) {
-  return HandleObjectCall(client, router, rpc, summary, [] { return absl::OkStatus(); });
-}
-
-absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
-                              ObjectCallSummary& summary,
-                              absl::FunctionRef<absl::Status()> await_turn) {
-  const auto* const method = absl::c_find_if(
-      kObjectMethods, [&](const ObjectMethod& one) { return one.name == rpc.method().name(); });
-  CHECK(method != std::end(kObjectMethods)) << rpc.method().name();
-  summary.method = method->s3_method;
-  summary.operation = method->s3_operation;
-  ObjectCall call(client, router, rpc, summary);
-  absl::Status status = call.Authenticate();
-  if (status.ok()) status = await_turn();
-  if (status.ok()) status = method->handler(call);
-  call.ticket.Finish(status.ok());
-  if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND && !summary.key.empty()) {
-    status = client::Annotate(status, KeyForError(summary.key) + ": ");
-  }
-  const s3::S3Error error = s3::ErrorOf(status);
-  if (error.http_status == 500) return status;
-  rpc.context().AddTrailingMetadata(kS3ErrorTrailer, error.name);
-  absl::Status converted = RpcErrorOf(error, status);
-  status.ForEachPayload([&](absl::string_view url, const absl::Cord& payload) {
-    converted.SetPayload(url, payload);
-  });
-  return converted;
-}
-
-absl::Status HandleObjectCall(client::Client& client, BlockingCall& call,
-                              ObjectCallSummary& summary) {
-  const s3::EndpointOptions options;
-  s3::Buckets buckets(client);
-  s3::Router router(options, client, buckets);
-  return HandleObjectCall(client, router, call, summary);
-}
-
 // Get, Stat and List.
-
-namespace {
 
 constexpr size_t kPieceBytes = MiB(1);
 constexpr uint32_t kPageEntriesMax = 1000;
@@ -552,8 +433,6 @@ absl::StatusOr<wire::ListResponse> ReadPage(ObjectCall& call, const s3::Call& ad
   return response;
 }
 
-}  // namespace
-
 absl::Status HandleGet(ObjectCall& call) {
   wire::GetRequest request;
   RETURN_IF_ERROR(call.rpc.ReadOnly(request, kMessageBytesMax));
@@ -601,8 +480,6 @@ absl::Status HandleList(ObjectCall& call) {
 }
 
 // Put, Delete and CreateBucket.
-
-namespace {
 
 // As over S3, the rest is for the endpoint's own entries.
 constexpr size_t kSignedMetadataBytesMax = kUserMetadataBytesMax - KiB(2);
@@ -798,8 +675,6 @@ absl::StatusOr<uint64_t> DeleteWithKey(s3::Call& call, client::Deletion deletion
   return deleted->generation();
 }
 
-}  // namespace
-
 absl::Status HandlePut(ObjectCall& call) {
   wire::PutRequest first;
   RETURN_IF_ERROR(call.rpc.ReadOnly(first, kMessageBytesMax));
@@ -874,6 +749,95 @@ absl::Status HandleCreateBucket(ObjectCall& call) {
     RETURN_IF_ERROR(s3::CreateBucket(admitted));
     return call.rpc.Write(response);
   });
+}
+
+constexpr absl::Duration kListNodesTimeout = absl::Seconds(2);
+
+absl::Status HandleListEndpoints(ObjectCall& call) {
+  call.rpc.context().AddTrailingMetadata(kEncryptsTrailer, "1");
+  wire::ListEndpointsRequest request;
+  RETURN_IF_ERROR(call.rpc.ReadOnly(request, kMessageBytesMax));
+  v1::ListNodesRequest list;
+  list.set_stale_ok(true);
+  ASSIGN_OR_RETURN(const auto cluster,
+                   call.client.controller().Call<v1::ListNodesResponse>(list, kListNodesTimeout));
+  wire::ListEndpointsResponse response;
+  response.set_cluster_id(call.client.cluster().cluster_id());
+  for (const v1::Node& node : cluster.nodes()) {
+    if (node.state() != v1::NODE_STATE_REMOVED) response.add_endpoints(node.address());
+  }
+  return call.rpc.Write(response);
+}
+
+struct ObjectMethod {
+  absl::string_view name;
+  absl::string_view s3_method;
+  absl::string_view s3_operation;
+  absl::Status (*handler)(ObjectCall&);
+};
+constexpr ObjectMethod kObjectMethods[] = {
+    {"Put", "PUT", "PutObject", HandlePut},
+    {"Get", "GET", "GetObject", HandleGet},
+    {"Stat", "HEAD", "HeadObject", HandleStat},
+    {"List", "GET", "ListObjectsV2", HandleList},
+    {"Delete", "DELETE", "DeleteObject", HandleDelete},
+    {"CreateBucket", "PUT", "CreateBucket", HandleCreateBucket},
+    {"ListEndpoints", "", "", HandleListEndpoints},
+};
+
+constexpr absl::string_view kCredentialErrors[] = {"InvalidAccessKeyId", "SignatureDoesNotMatch",
+                                                   "RequestTimeTooSkewed", "InvalidToken",
+                                                   "ExpiredToken"};
+
+// An error travels in trailers, which clients limit to 8 KiB.
+std::string KeyForError(const std::string& key) {
+  constexpr size_t kShownBytesMax = 256;
+  return PrintableKey(key.size() > kShownBytesMax ? key.substr(0, kShownBytesMax) + "..." : key);
+}
+
+// The code and reason by which a gRPC client knows an S3 error.
+absl::Status RpcErrorOf(const s3::S3Error& error, const absl::Status& status) {
+  const absl::string_view text = status.message();
+  if (absl::c_linear_search(kCredentialErrors, error.name)) return absl::UnauthenticatedError(text);
+  if (error.name == s3::kSlowDown.name) return MakeError(v1::REASON_OVERLOADED, text);
+  if (error.name == s3::kQuotaExceeded.name) return MakeError(v1::REASON_NO_SPACE, text);
+  if (absl::StartsWith(error.name, "BucketAlready")) return absl::AlreadyExistsError(text);
+  if (error.name == s3::kOperationAborted.name) return absl::AbortedError(text);
+  if (error.http_status == 409 || error.http_status == 501)
+    return absl::FailedPreconditionError(text);
+  return error.http_status == 400 ? InvalidArgument(text) : status;
+}
+
+}  // namespace
+
+const google::protobuf::ServiceDescriptor& ObjectServiceDescriptor() {
+  return *wire::PutRequest::descriptor()->file()->service(0);
+}
+
+absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
+                              ObjectCallSummary& summary,
+                              absl::FunctionRef<absl::Status()> await_turn) {
+  const auto* const method = absl::c_find_if(
+      kObjectMethods, [&](const ObjectMethod& one) { return one.name == rpc.method().name(); });
+  CHECK(method != std::end(kObjectMethods)) << rpc.method().name();
+  summary.method = method->s3_method;
+  summary.operation = method->s3_operation;
+  ObjectCall call(client, router, rpc, summary);
+  absl::Status status = call.Authenticate();
+  if (status.ok()) status = await_turn();
+  if (status.ok()) status = method->handler(call);
+  call.ticket.Finish(status.ok());
+  if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND && !summary.key.empty()) {
+    status = client::Annotate(status, KeyForError(summary.key) + ": ");
+  }
+  const s3::S3Error error = s3::ErrorOf(status);
+  if (error.http_status == 500) return status;
+  rpc.context().AddTrailingMetadata(kS3ErrorTrailer, error.name);
+  absl::Status converted = RpcErrorOf(error, status);
+  status.ForEachPayload([&](absl::string_view url, const absl::Cord& payload) {
+    converted.SetPayload(url, payload);
+  });
+  return converted;
 }
 
 }  // namespace ballast::gateway_rpc

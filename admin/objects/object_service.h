@@ -38,11 +38,6 @@ struct ObjectCallSummary {
 };
 
 // Serves one call of the service Objects with the endpoint's client, whose limits on memory apply.
-absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
-                              ObjectCallSummary& summary);
-// The same with a router of its own, which has the default options.
-absl::Status HandleObjectCall(client::Client& client, BlockingCall& call,
-                              ObjectCallSummary& summary);
 // Calls `await_turn` after authentication, before it reads a message. Its failure ends the call.
 absl::Status HandleObjectCall(client::Client& client, s3::Router& router, BlockingCall& rpc,
                               ObjectCallSummary& summary,

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "admin/views.h"
 #include "catalog/config/integration_rules.h"
 #include "client/health/findings.h"
 #include "common/base/byte_units.h"
@@ -78,6 +79,58 @@ void AddSilentSources(const api::ReplicationStatus& status, client::Findings& fi
   }
 }
 
+constexpr uint64_t kCheckFailuresMin = 3;  // for a finding
+
+// Empty for none.
+std::string KeysText(uint64_t count, const char* what) {
+  return count == 0 ? "" : absl::StrCat(client::Quantity(count, "key", "keys"), " ", what);
+}
+
+std::string DifferingText(const api::CopyCheck& check) {
+  return KeysText(check.differing_keys(), "missing or different, and not repaired");
+}
+
+std::string RepairedText(const api::CopyCheck& check) {
+  return check.lost_bucket() ? "the remote bucket was gone, so the copy started again"
+                             : KeysText(check.repaired_keys(), "lost or damaged, and sent again");
+}
+
+std::string ExpiredText(const api::CopyCheck& check) {
+  return KeysText(check.expired_keys(), "removed by the destination's lifecycle rules");
+}
+
+std::string CheckFailureText(const api::CopyCheck& check) {
+  return check.failures() < kCheckFailuresMin ? "" : "it keeps failing: " + check.error();
+}
+
+// At most one of each kind, however many targets it concerns.
+client::Findings CheckFindings(const api::ReplicationStatus& status) {
+  client::Findings findings;
+  const auto add = [&](std::string (*text)(const api::CopyCheck&), v1::Finding::Code code,
+                       const client::Remedy& remedy) {
+    const auto applies = [text](const auto& target) { return !text(target.check()).empty(); };
+    const auto count = absl::c_count_if(status.targets(), applies);
+    if (count == 0) return;
+    const api::ReplicationProgress& first = *absl::c_find_if(status.targets(), applies);
+    findings.push_back(client::MakeFinding(
+        code, remedy.text.empty() ? v1::Finding::SEVERITY_NOTICE : v1::Finding::SEVERITY_WARNING,
+        {},
+        absl::StrCat("check of ", TargetName(first),
+                     count == 1 ? "" : absl::StrCat(" (and ", count - 1, " more)"), ": ",
+                     text(first.check())),
+        remedy));
+  };
+  add(DifferingText, v1::Finding::CODE_COPY_DIFFERS,
+      {"see why, and run it again after the fix", "ballast replicate verify --repair"});
+  add(RepairedText, v1::Finding::CODE_COPY_DIFFERS,
+      {"look for the cause at the destination; the next clean check ends this warning",
+       "ballast replicate verify"});
+  add(CheckFailureText, v1::Finding::CODE_REPLICATION_FAILING,
+      {"fix the destination, then run", "ballast replicate verify"});
+  add(ExpiredText, v1::Finding::CODE_COPY_LIMITED, {});
+  return findings;
+}
+
 // One finding of each kind, which names the worst target, so that an outage of a thousand buckets is one line.
 client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
   using Targets = std::vector<const api::ReplicationProgress*>;
@@ -113,62 +166,59 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
   };
   const client::Remedy remedy{"see why", "ballast replicate status"};
   client::Findings findings = CheckFindings(status);
+  const auto warn = [&](Finding::Code code, const std::string& text, const client::Remedy& advice) {
+    findings.push_back(client::MakeFinding(code, Finding::SEVERITY_WARNING, {}, text, advice));
+  };
+  const auto note = [&](Finding::Code code, const std::string& text) {
+    findings.push_back(client::MakeFinding(code, Finding::SEVERITY_NOTICE, {}, text));
+  };
   AddSilentSources(status, findings);
   if (!lost.empty()) {
-    findings.push_back(client::MakeFinding(
-        Finding::CODE_COPY_DIFFERS, Finding::SEVERITY_WARNING, {},
-        absl::StrCat(
-            subject(lost),
-            ": the destination has lost its bucket or its key, or this store was restored"),
-        {"repair the destination if necessary; the next check compares it, and so does",
-         "ballast replicate verify"}));
+    warn(Finding::CODE_COPY_DIFFERS,
+         absl::StrCat(
+             subject(lost),
+             ": the destination has lost its bucket or its key, or this store was restored"),
+         {"repair the destination if necessary; the next check compares it, and so does",
+          "ballast replicate verify"});
   }
   if (!unreachable.empty()) {
-    findings.push_back(client::MakeFinding(
-        Finding::CODE_REPLICATION_FAILING, Finding::SEVERITY_WARNING, {},
-        absl::StrCat(subject(unreachable), ": ", unreachable.front()->destination_error()),
-        remedy));
+    warn(Finding::CODE_REPLICATION_FAILING,
+         absl::StrCat(subject(unreachable), ": ", unreachable.front()->destination_error()),
+         remedy);
   }
   if (!behind.empty()) {
-    findings.push_back(
-        client::MakeFinding(Finding::CODE_REPLICATION_BEHIND, Finding::SEVERITY_WARNING, {},
-                            absl::StrCat(subject(behind), " is complete only up to ",
-                                         CompleteTimeText(behind.front()->complete_unix_ms())),
-                            remedy));
+    warn(Finding::CODE_REPLICATION_BEHIND,
+         absl::StrCat(subject(behind), " is complete only up to ",
+                      CompleteTimeText(behind.front()->complete_unix_ms())),
+         remedy);
   }
   if (!failing.empty()) {
-    findings.push_back(
-        client::MakeFinding(Finding::CODE_REPLICATION_FAILING, Finding::SEVERITY_WARNING, {},
-                            absl::StrCat(subject(failing), " fails for ",
-                                         client::Quantity(status.failing_keys(), "key", "keys")),
-                            remedy));
+    warn(Finding::CODE_REPLICATION_FAILING,
+         absl::StrCat(subject(failing), " fails for ",
+                      client::Quantity(status.failing_keys(), "key", "keys")),
+         remedy);
   }
   for (const api::SettingsProgress& settings : status.settings()) {
     for (const std::string& warning : settings.warnings()) {
       if (!absl::StrContains(warning, s3::config::kLacksIntegrations)) continue;
-      findings.push_back(client::MakeFinding(Finding::CODE_COPY_LIMITED, Finding::SEVERITY_NOTICE,
-                                             {}, settings.destination() + ": " + warning));
+      note(Finding::CODE_COPY_LIMITED, settings.destination() + ": " + warning);
     }
     if (settings.description_state() == "unsupported") {
-      findings.push_back(client::MakeFinding(
-          Finding::CODE_COPY_LIMITED, Finding::SEVERITY_NOTICE, {},
-          absl::StrCat("'ballast replicate restore' cannot use the copy at ",
-                       settings.destination(), ": ", settings.description_error())));
+      note(Finding::CODE_COPY_LIMITED,
+           absl::StrCat("'ballast replicate restore' cannot use the copy at ",
+                        settings.destination(), ": ", settings.description_error()));
     }
     if (settings.state() != "failing" && settings.description_state() != "failing") continue;
-    findings.push_back(
-        client::MakeFinding(Finding::CODE_REPLICATION_FAILING, Finding::SEVERITY_WARNING, {},
-                            absl::StrCat("replication of ", ProgressText(settings)), remedy));
+    warn(Finding::CODE_REPLICATION_FAILING, absl::StrCat("replication of ", ProgressText(settings)),
+         remedy);
   }
   if (!limited.empty()) {
-    findings.push_back(client::MakeFinding(
-        Finding::CODE_COPY_LIMITED, Finding::SEVERITY_NOTICE, {},
-        absl::StrCat(subject(limited), " has left out ", absl::StrJoin(omitted, ", "))));
+    note(Finding::CODE_COPY_LIMITED,
+         absl::StrCat(subject(limited), " has left out ", absl::StrJoin(omitted, ", ")));
   }
   if (!first.empty()) {
-    findings.push_back(client::MakeFinding(
-        Finding::CODE_REPLICATION_BEHIND, Finding::SEVERITY_NOTICE, {},
-        absl::StrCat(subject(first), " has not completed its first copy or a repair")));
+    note(Finding::CODE_REPLICATION_BEHIND,
+         absl::StrCat(subject(first), " has not completed its first copy or a repair"));
   }
   return findings;
 }
@@ -221,37 +271,8 @@ void AddReplicationStatus(const api::ReplicationStatus& replication,
     if (finding.has_remedy())
       status.mutable_redundancy()->add_warnings(client::FindingLine(finding));
   }
-  std::stable_sort(status.mutable_findings()->begin(), status.mutable_findings()->end(),
-                   [](const Finding& a, const Finding& b) { return a.severity() > b.severity(); });
+  SortFindings(status);
 }
-
-namespace {
-
-constexpr uint64_t kCheckFailuresMin = 3;  // for a finding
-
-// Empty for none.
-std::string KeysText(uint64_t count, const char* what) {
-  return count == 0 ? "" : absl::StrCat(client::Quantity(count, "key", "keys"), " ", what);
-}
-
-std::string DifferingText(const api::CopyCheck& check) {
-  return KeysText(check.differing_keys(), "missing or different, and not repaired");
-}
-
-std::string RepairedText(const api::CopyCheck& check) {
-  return check.lost_bucket() ? "the remote bucket was gone, so the copy started again"
-                             : KeysText(check.repaired_keys(), "lost or damaged, and sent again");
-}
-
-std::string ExpiredText(const api::CopyCheck& check) {
-  return KeysText(check.expired_keys(), "removed by the destination's lifecycle rules");
-}
-
-std::string CheckFailureText(const api::CopyCheck& check) {
-  return check.failures() < kCheckFailuresMin ? "" : "it keeps failing: " + check.error();
-}
-
-}  // namespace
 
 std::string CheckText(const api::CopyCheck& check) {
   std::string text = "not finished yet";
@@ -270,33 +291,6 @@ std::string CheckText(const api::CopyCheck& check) {
   }
   if (!check.error().empty()) absl::StrAppend(&text, "; the last attempt failed: ", check.error());
   return text;
-}
-
-client::Findings CheckFindings(const api::ReplicationStatus& status) {
-  client::Findings findings;
-  const auto add = [&](std::string (*text)(const api::CopyCheck&), v1::Finding::Code code,
-                       const client::Remedy& remedy) {
-    const auto applies = [text](const auto& target) { return !text(target.check()).empty(); };
-    const auto count = absl::c_count_if(status.targets(), applies);
-    if (count == 0) return;
-    const api::ReplicationProgress& first = *absl::c_find_if(status.targets(), applies);
-    findings.push_back(client::MakeFinding(
-        code, remedy.text.empty() ? v1::Finding::SEVERITY_NOTICE : v1::Finding::SEVERITY_WARNING,
-        {},
-        absl::StrCat("check of ", TargetName(first),
-                     count == 1 ? "" : absl::StrCat(" (and ", count - 1, " more)"), ": ",
-                     text(first.check())),
-        remedy));
-  };
-  add(DifferingText, v1::Finding::CODE_COPY_DIFFERS,
-      {"see why, and run it again after the fix", "ballast replicate verify --repair"});
-  add(RepairedText, v1::Finding::CODE_COPY_DIFFERS,
-      {"look for the cause at the destination; the next clean check ends this warning",
-       "ballast replicate verify"});
-  add(CheckFailureText, v1::Finding::CODE_REPLICATION_FAILING,
-      {"fix the destination, then run", "ballast replicate verify"});
-  add(ExpiredText, v1::Finding::CODE_COPY_LIMITED, {});
-  return findings;
 }
 
 }  // namespace ballast::admin

@@ -206,6 +206,36 @@ void WarnOfOtherDenies(const StoredIdentities& stored, const Entry& entry,
   }
 }
 
+// What a promotion puts in force. Adds the changes and warnings to `response`. Pure.
+api::Identities PlanLdapPromotion(const StoredIdentities& stored, const Entries& entries,
+                                  api::PromoteCopyResponse& response) {
+  api::Identities changes;
+  const std::string lacking = FindLackingDeny(stored, entries);
+  for (const auto& [name, entry] : entries) {
+    WarnOfOtherDenies(stored, entry, response);
+    if (entry.state != Entry::State::kReceived) continue;
+    if (entry.enables_user && stored.users.contains(name.name)) {
+      api::Identities::User& user = *changes.add_users();
+      user.set_name(name.name);
+      user.set_disabled(false);
+      *response.add_changes() = EntryMessage(name, "is enabled, with a policy of its own");
+    }
+    if (!entry.mapping.has_value()) continue;
+    std::string obstacle = MappingObstacle(stored, entry);
+    if (obstacle.empty() && !entry.offered && stored.mappings.contains(name.name)) continue;
+    if (obstacle.empty() && !lacking.empty()) obstacle = LacksDenyingMapping(lacking);
+    const std::string policies = absl::StrJoin(entry.mapping->policies().names(), ", ");
+    if (obstacle.empty()) {
+      *changes.mutable_ldap()->add_mappings() = *entry.mapping;
+      *response.add_changes() = EntryMessage(name, "gets the policies " + policies);
+    } else {
+      response.add_warnings(
+          absl::StrCat("mapping '", name.name, "' does not get ", policies, ": ", obstacle));
+    }
+  }
+  return changes;
+}
+
 }  // namespace
 
 absl::Status WithdrawMappings(client::Client& client, const api::Identities::Mappings& withdrawn,
@@ -246,35 +276,6 @@ bool HasOwnMapping(const StoredIdentities& stored, const Entry& entry) {
   if (!entry.mapping.has_value() || entry.offered) return false;
   const auto own = stored.mappings.find(MappingName(*entry.mapping));
   return own != stored.mappings.end() && !HasSamePolicies(own->second, *entry.mapping);
-}
-
-api::Identities PlanLdapPromotion(const StoredIdentities& stored, const Entries& entries,
-                                  api::PromoteCopyResponse& response) {
-  api::Identities changes;
-  const std::string lacking = FindLackingDeny(stored, entries);
-  for (const auto& [name, entry] : entries) {
-    WarnOfOtherDenies(stored, entry, response);
-    if (entry.state != Entry::State::kReceived) continue;
-    if (entry.enables_user && stored.users.contains(name.name)) {
-      api::Identities::User& user = *changes.add_users();
-      user.set_name(name.name);
-      user.set_disabled(false);
-      *response.add_changes() = EntryMessage(name, "is enabled, with a policy of its own");
-    }
-    if (!entry.mapping.has_value()) continue;
-    std::string obstacle = MappingObstacle(stored, entry);
-    if (obstacle.empty() && !entry.offered && stored.mappings.contains(name.name)) continue;
-    if (obstacle.empty() && !lacking.empty()) obstacle = LacksDenyingMapping(lacking);
-    const std::string policies = absl::StrJoin(entry.mapping->policies().names(), ", ");
-    if (obstacle.empty()) {
-      *changes.mutable_ldap()->add_mappings() = *entry.mapping;
-      *response.add_changes() = EntryMessage(name, "gets the policies " + policies);
-    } else {
-      response.add_warnings(
-          absl::StrCat("mapping '", name.name, "' does not get ", policies, ": ", obstacle));
-    }
-  }
-  return changes;
 }
 
 absl::Status PromoteLdap(client::Client& client, const StoredIdentities& stored,

@@ -91,11 +91,7 @@ absl::Status WriteEntry(client::Client& client, const EntryName& name, const Ent
 absl::Status WithdrawMappings(client::Client& client, const api::Identities::Mappings& withdrawn,
                               absl::FunctionRef<absl::Status()> go_on);
 
-// What a promotion puts in force. Adds the changes and warnings to `response`. Pure.
-api::Identities PlanLdapPromotion(const StoredIdentities& stored, const Entries& entries,
-                                  api::PromoteCopyResponse& response);
-
-// Applies that plan, and warns if the store has no directory. A repetition completes it.
+// Puts the received mappings in force, and warns if the store has no directory. A repetition completes it.
 absl::Status PromoteLdap(client::Client& client, const StoredIdentities& stored,
                          const Entries& entries, bool dry_run, api::PromoteCopyResponse& response);
 

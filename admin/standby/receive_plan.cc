@@ -88,6 +88,11 @@ void ForEachEntry(const Identities& identities, const Visit& visit) {
   for (const auto& item : identities.keys()) visit(item);
 }
 
+Entry RecordOrLocal(const Entries& entries, const EntryName& name) {
+  const auto found = entries.find(name);
+  return found == entries.end() ? Entry{.state = Entry::State::kLocal} : found->second;
+}
+
 class ReceivePlanner {
  public:
   ReceivePlanner(const std::vector<api::ReceiveSettingsRequest>& pages,
@@ -245,10 +250,9 @@ class ReceivePlanner {
   }
 
   void RecordOwn(const EntryName& name, bool is_shared) {
-    const auto found = entries_.find(name);
-    Entry entry = found == entries_.end() ? Entry{.state = Entry::State::kLocal} : found->second;
+    Entry entry = RecordOrLocal(entries_, name);
     if (is_shared) {
-      if (found == entries_.end() || (entry.conflicts && entry.is_own()) ||
+      if (!entries_.contains(name) || (entry.conflicts && entry.is_own()) ||
           (entry.follows && entry.state == Entry::State::kLocal)) {
         plan_.records[name] = {.state = Entry::State::kShared,
                                .generation = entry.generation,
@@ -456,13 +460,30 @@ class ReceivePlanner {
   ReceivePlan plan_;
 };
 
-}  // namespace
-
-absl::StatusOr<ReceivePlan> PlanReceive(const api::ReceiveSettingsRequest& request,
-                                        const StoredIdentities& stored, const Entries& entries,
-                                        const std::string& caller_key) {
-  return PlanTransfer({request}, stored, entries, caller_key);
+// Hands over the keys that follow the source, if it has changed or removed them.
+Entries WithRevokedKeysOffered(const std::vector<api::ReceiveSettingsRequest>& pages,
+                               const StoredIdentities& stored, Entries entries) {
+  const auto offer = [&entries](const std::string& id) {
+    const auto entry = entries.find({Kind::kKey, id});
+    if (entry != entries.end() && entry->second.follows)
+      entry->second = {.generation = entry->second.generation};
+  };
+  for (const api::ReceiveSettingsRequest& page : pages) {
+    for (const api::StandbyEntry& removed : page.left_out()) {
+      if (removed.kind() == KindText(Kind::kKey)) offer(removed.name());
+    }
+    for (const api::Identities::Key& sent : page.identities().keys()) {
+      const auto own = stored.keys.find(sent.id());
+      if (own == stored.keys.end()) continue;
+      client::AccessKey changed = own->second;
+      ApplyEntry(sent, changed);
+      if (changed != own->second || NewKey(sent).user != changed.user) offer(sent.id());
+    }
+  }
+  return entries;
 }
+
+}  // namespace
 
 absl::StatusOr<ReceivePlan> PlanTransfer(const std::vector<api::ReceiveSettingsRequest>& pages,
                                          const StoredIdentities& stored, const Entries& entries,
@@ -498,9 +519,8 @@ void AddFollowingKeys(const StoredIdentities& stored, const Entries& entries,
                       const std::string& caller_key, Entries& offered) {
   for (const auto& [id, key] : stored.keys) {
     if (!IsUnrestrictedKey(key)) continue;
-    const auto found = entries.find({Kind::kKey, id});
-    const bool is_new = found == entries.end();
-    Entry entry = is_new ? Entry{.state = Entry::State::kLocal} : found->second;
+    const bool is_new = !entries.contains({Kind::kKey, id});
+    Entry entry = RecordOrLocal(entries, {Kind::kKey, id});
     if (!is_new && !entry.follows && entry.state != Entry::State::kShared) continue;
     if (!entry.follows && id == caller_key) continue;
     entry.follows = id != caller_key;
@@ -545,28 +565,6 @@ Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries,
   }
   AddFollowingKeys(stored, entries, caller_key, offered);
   return offered;
-}
-
-Entries WithRevokedKeysOffered(const std::vector<api::ReceiveSettingsRequest>& pages,
-                               const StoredIdentities& stored, Entries entries) {
-  const auto offer = [&entries](const std::string& id) {
-    const auto entry = entries.find({Kind::kKey, id});
-    if (entry != entries.end() && entry->second.follows)
-      entry->second = {.generation = entry->second.generation};
-  };
-  for (const api::ReceiveSettingsRequest& page : pages) {
-    for (const api::StandbyEntry& removed : page.left_out()) {
-      if (removed.kind() == KindText(Kind::kKey)) offer(removed.name());
-    }
-    for (const api::Identities::Key& sent : page.identities().keys()) {
-      const auto own = stored.keys.find(sent.id());
-      if (own == stored.keys.end()) continue;
-      client::AccessKey changed = own->second;
-      ApplyEntry(sent, changed);
-      if (changed != own->second || NewKey(sent).user != changed.user) offer(sent.id());
-    }
-  }
-  return entries;
 }
 
 namespace {
@@ -616,11 +614,6 @@ api::Identities PlanClosures(const ReceivePlan& plan, const StoredIdentities& st
 }
 
 namespace {
-
-Entry RecordOrLocal(const Entries& entries, const EntryName& name) {
-  const auto found = entries.find(name);
-  return found == entries.end() ? Entry{.state = Entry::State::kLocal} : found->second;
-}
 
 void AddToNameList(std::set<std::string> names, std::string& list) {
   for (const absl::string_view name : absl::StrSplit(list, ' ', absl::SkipEmpty()))

@@ -32,11 +32,8 @@ struct ReceivePlan {
   std::vector<std::string> unmapped_users = {};
 };
 
+// For all pages of a transfer.
 // `caller_key` may be empty. It, its user, and their groups and policies are never changed. INVALID_ARGUMENT.
-absl::StatusOr<ReceivePlan> PlanReceive(const api::ReceiveSettingsRequest& request,
-                                        const StoredIdentities& stored, const Entries& entries,
-                                        const std::string& caller_key);
-// The same for all pages of a transfer.
 absl::StatusOr<ReceivePlan> PlanTransfer(const std::vector<api::ReceiveSettingsRequest>& pages,
                                          const StoredIdentities& stored, const Entries& entries,
                                          const std::string& caller_key);
@@ -47,10 +44,6 @@ Entries PlanLocal(const StoredIdentities& stored, const Entries& entries);
 // The records that let any source change the present identities, except the local ones and `caller_key`.
 Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries,
                      const std::string& caller_key);
-
-// Hands over the keys that follow the source, if it has changed or removed them.
-Entries WithRevokedKeysOffered(const std::vector<api::ReceiveSettingsRequest>& pages,
-                               const StoredIdentities& stored, Entries entries);
 
 // Some callers have rights at a copy before its promotion: its own users may have a source's policies and groups, and a demoted
 // store still has its keys. So that none sees a part of a transfer, all that it changes is first made to deny everything. Pure.

@@ -68,6 +68,20 @@ absl::Status ReceiveBucket(s3::Buckets& buckets, const api::BucketSettings& sett
                         [&](s3::Bucket& current) { ApplyHarmless(settings, current); });
 }
 
+// Takes out of force what a promotion has put in force.
+absl::Status ReturnToOwnSettings(client::Client& client, s3::Buckets& buckets,
+                                 const std::string& name, const std::string& saved) {
+  api::BucketSettings own;
+  if (!FromJson(ParseJson(saved).value_or(nullptr), UnknownFields::kIgnore, own).ok()) own.Clear();
+  const absl::Status status = buckets.Change(name, [&own](s3::Bucket& current) {
+    Withdraw(own, current);
+    current.promoted = false;
+  });
+  if (s3::ErrorOf(status).name != s3::kNoSuchBucket.name) RETURN_IF_ERROR(status);
+  RETURN_IF_ERROR(buckets.InvalidateReads());
+  return client::Records(client, kOwnSettingsDirectory).Remove(name);
+}
+
 absl::Status RemoveClosedGroupPolicy(client::Client& client) {
   ASSIGN_OR_RETURN(const auto groups, client::UserGroups(client).List());
   const bool is_used = absl::c_any_of(groups, [](const client::UserGroup& group) {
@@ -408,19 +422,6 @@ absl::Status SaveOwnSettings(client::Client& client, const api::BucketSettings& 
   const client::Records records(client, kOwnSettingsDirectory);
   const absl::Status found = records.Read(settings.name()).status();
   return absl::IsNotFound(found) ? records.Write(settings.name(), ToJson(settings), 0) : found;
-}
-
-absl::Status ReturnToOwnSettings(client::Client& client, s3::Buckets& buckets,
-                                 const std::string& name, const std::string& saved) {
-  api::BucketSettings own;
-  if (!FromJson(ParseJson(saved).value_or(nullptr), UnknownFields::kIgnore, own).ok()) own.Clear();
-  const absl::Status status = buckets.Change(name, [&own](s3::Bucket& current) {
-    Withdraw(own, current);
-    current.promoted = false;
-  });
-  if (s3::ErrorOf(status).name != s3::kNoSuchBucket.name) RETURN_IF_ERROR(status);
-  RETURN_IF_ERROR(buckets.InvalidateReads());
-  return client::Records(client, kOwnSettingsDirectory).Remove(name);
 }
 
 }  // namespace ballast::admin::standby

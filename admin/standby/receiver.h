@@ -102,8 +102,5 @@ inline constexpr char kOwnSettingsDirectory[] = "s3/standby/own";
 
 // An earlier record stays: the bucket has not returned to it yet.
 absl::Status SaveOwnSettings(client::Client& client, const api::BucketSettings& settings);
-// Takes out of force what a promotion has put in force.
-absl::Status ReturnToOwnSettings(client::Client& client, s3::Buckets& buckets,
-                                 const std::string& name, const std::string& saved);
 
 }  // namespace ballast::admin::standby

@@ -200,35 +200,6 @@ absl::StatusOr<api::RemoveViewResponse> RemoveView(Call& call,
   return response;
 }
 
-}  // namespace
-
-absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status) {
-  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets,
-                   s3::Buckets(call.client, &call.cancel).SelectUnlessPlain(MayHaveSnapshots));
-  ASSIGN_OR_RETURN(const api::ListSnapshotsResponse all, DescribeSnapshots(call, buckets));
-  api::BucketSnapshots* sum = nullptr;
-  for (const api::Snapshot& snapshot : all.snapshots()) {
-    if (sum == nullptr || sum->bucket() != snapshot.bucket()) sum = status.add_snapshots();
-    sum->set_bucket(snapshot.bucket());
-    sum->set_count(sum->count() + 1);
-    if (!sum->has_largest() || snapshot.held_bytes() > sum->largest().held_bytes()) {
-      *sum->mutable_largest() = snapshot;
-    }
-  }
-  return absl::OkStatus();
-}
-
-void AddSnapshotMethods(Handlers& handlers) {
-  handlers.Add(CreateSnapshot);
-  handlers.Add(ListSnapshots);
-  handlers.Add(RemoveSnapshot);
-  handlers.Add(AddView);
-  handlers.Add(ListViews);
-  handlers.Add(RemoveView);
-}
-
-namespace {
-
 class Rewinder {
  public:
   Rewinder(Call& call, const api::RewindRequest& request, KeySelection keys,
@@ -477,6 +448,30 @@ absl::Status Rewind(Call& call, const api::RewindRequest& request,
 
 }  // namespace
 
-void AddRewindMethod(Handlers& handlers) { handlers.Add(Rewind); }
+absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status) {
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets,
+                   s3::Buckets(call.client, &call.cancel).SelectUnlessPlain(MayHaveSnapshots));
+  ASSIGN_OR_RETURN(const api::ListSnapshotsResponse all, DescribeSnapshots(call, buckets));
+  api::BucketSnapshots* sum = nullptr;
+  for (const api::Snapshot& snapshot : all.snapshots()) {
+    if (sum == nullptr || sum->bucket() != snapshot.bucket()) sum = status.add_snapshots();
+    sum->set_bucket(snapshot.bucket());
+    sum->set_count(sum->count() + 1);
+    if (!sum->has_largest() || snapshot.held_bytes() > sum->largest().held_bytes()) {
+      *sum->mutable_largest() = snapshot;
+    }
+  }
+  return absl::OkStatus();
+}
+
+void AddSnapshotMethods(Handlers& handlers) {
+  handlers.Add(CreateSnapshot);
+  handlers.Add(ListSnapshots);
+  handlers.Add(RemoveSnapshot);
+  handlers.Add(AddView);
+  handlers.Add(ListViews);
+  handlers.Add(RemoveView);
+  handlers.Add(Rewind);
+}
 
 }  // namespace ballast::admin

@@ -7,9 +7,6 @@
 
 namespace ballast::admin {
 
-// Those of snapshots and views.
-void AddSnapshotMethods(Handlers& handlers);
-
 // Sets GetStatusResponse.snapshots.
 absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status);
 

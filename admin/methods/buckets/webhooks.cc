@@ -62,8 +62,8 @@ absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
       uses[one.target()].buckets.insert(bucket.name);
     }
   }
-  ASSIGN_OR_RETURN(const WebhookBacklogs backlogs, ReadTargetBacklogs(call));
-  for (const auto& [name, backlog] : backlogs) uses[name].backlog = backlog.sum;
+  ASSIGN_OR_RETURN(const auto responses, ReadEventBacklogs(call));
+  for (const auto& [name, backlog] : SumEventBacklogs(responses)) uses[name].backlog = backlog.sum;
   return uses;
 }
 
@@ -227,11 +227,6 @@ absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
 }
 
 }  // namespace
-
-absl::StatusOr<WebhookBacklogs> ReadTargetBacklogs(Call& call) {
-  ASSIGN_OR_RETURN(const auto responses, ReadEventBacklogs(call));
-  return SumEventBacklogs(responses);
-}
 
 client::Findings FindEventBacklogs(client::Client& client, const client::CallControl& control) {
   client::MetadataClient& metadata = client.metadata();

@@ -7,9 +7,6 @@
 
 namespace ballast::admin {
 
-// By target, with the events of reads. Needs every group.
-absl::StatusOr<WebhookBacklogs> ReadTargetBacklogs(Call& call);
-
 // The EVENT_BACKLOG findings of the groups that respond.
 client::Findings FindEventBacklogs(client::Client& client, const client::CallControl& control);
 

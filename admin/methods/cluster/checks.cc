@@ -212,17 +212,6 @@ absl::StatusOr<v1::ExplainResponse> Explain(Call& call, const api::ExplainReques
   return call.client.maintenance().Explain(request, call.control());
 }
 
-}  // namespace
-
-void AddCheckMethods(Handlers& handlers) {
-  handlers.Add(PurgeQuarantined);
-  handlers.Add(Fsck);
-  handlers.Add(ExplainShard);
-  handlers.Add(Explain);
-}
-
-namespace {
-
 constexpr absl::Duration kMaintenancePoll = absl::Seconds(1);
 constexpr uint32_t kListedMovesMax = 1000;
 
@@ -311,7 +300,11 @@ absl::StatusOr<api::RepairAllResponse> RepairAll(Call& call, const api::RepairAl
 
 }  // namespace
 
-void AddMaintenanceMethods(Handlers& handlers) {
+void AddCheckMethods(Handlers& handlers) {
+  handlers.Add(PurgeQuarantined);
+  handlers.Add(Fsck);
+  handlers.Add(ExplainShard);
+  handlers.Add(Explain);
   handlers.Add(CheckBalance);
   handlers.Add(PlanRebalance);
   handlers.Add(StartRebalance);

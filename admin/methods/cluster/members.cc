@@ -43,7 +43,7 @@ constexpr absl::Duration kSpareCallTimeout = absl::Seconds(2);
 class MemberCalls {
  public:
   MemberCalls(Call& call, uint32_t group)
-      : call_(call), group_(group), leader_(channels_, cluster_id()) {}
+      : call_(call), group_(group), leader_(channels_, call.cluster_id()) {}
 
   absl::Status Change(MemberChange::Change change, const api::ChangeMemberRequest& member) {
     MemberChange request;
@@ -85,11 +85,10 @@ class MemberCalls {
   }
 
  private:
-  const std::string& cluster_id() const { return call_.client.cluster().cluster_id(); }
-
   template <typename Response, typename Request>
   absl::StatusOr<Response> Ask(const std::string& address, const Request& request) {
-    return CallServer<Response>(*channels_.Get(address), cluster_id(), request, kSpareCallTimeout);
+    return CallServer<Response>(*channels_.Get(address), call_.cluster_id(), request,
+                                kSpareCallTimeout);
   }
 
   // A controller with another count would compute other configurations from the same log.
@@ -142,15 +141,6 @@ absl::StatusOr<v1::GetMembersResponse> ChangeMember(Call& call,
     RETURN_IF_ERROR(calls.Change(MemberChange::CHANGE_PROMOTE, request));
   return calls.List();
 }
-
-}  // namespace
-
-void AddMemberMethods(Handlers& handlers) {
-  handlers.Add(ListMembers);
-  handlers.Add(ChangeMember);
-}
-
-namespace {
 
 using ServerList = google::protobuf::RepeatedPtrField<std::string>;
 
@@ -255,22 +245,6 @@ absl::StatusOr<api::RouteKeysResponse> RouteKeys(Call& call, const api::RouteKey
   }
   return response;
 }
-
-}  // namespace
-
-void AddPoolMethods(Handlers& handlers) {
-  handlers.Add(CreatePool);
-  handlers.Add(DeletePool);
-  handlers.Add(ListPools);
-  handlers.Add(GetPool);
-  handlers.Add(AddPoolServers);
-  handlers.Add(RemovePoolServers);
-  handlers.Add(DrainPoolServers);
-  handlers.Add(UndrainPoolServers);
-  handlers.Add(RouteKeys);
-}
-
-namespace {
 
 // A group without a leader has one again within seconds.
 constexpr absl::Duration kGroupWait = absl::Seconds(5);
@@ -423,7 +397,18 @@ absl::Status WatchMigrations(Call& call, const api::WatchMigrationsRequest& requ
 
 }  // namespace
 
-void AddShardMethods(Handlers& handlers) {
+void AddMemberMethods(Handlers& handlers) {
+  handlers.Add(ListMembers);
+  handlers.Add(ChangeMember);
+  handlers.Add(CreatePool);
+  handlers.Add(DeletePool);
+  handlers.Add(ListPools);
+  handlers.Add(GetPool);
+  handlers.Add(AddPoolServers);
+  handlers.Add(RemovePoolServers);
+  handlers.Add(DrainPoolServers);
+  handlers.Add(UndrainPoolServers);
+  handlers.Add(RouteKeys);
   handlers.Add(GetShardMap);
   handlers.Add(JoinGroup);
   handlers.Add(RemoveGroup);

@@ -44,6 +44,7 @@ namespace {
 
 constexpr absl::Duration kMoveLimit = absl::Seconds(30);
 constexpr absl::Duration kServerListLimit = absl::Seconds(5);
+constexpr absl::Duration kLayoutReadLimit = absl::Seconds(2);
 constexpr absl::Duration kRemovalPoll = absl::Milliseconds(250);
 constexpr absl::Duration kRemovalReportInterval = absl::Seconds(3);
 
@@ -184,6 +185,20 @@ absl::StatusOr<v1::Node> LookUpNode(const v1::ListNodesResponse& cluster, const 
   }
   return absl::NotFoundError(
       absl::StrCat("there is no machine '", what, "'; see 'ballast machine list'"));
+}
+
+// The members of each group of masters in ballastd that has a leader, as that reports them.
+std::map<uint32_t, v1::GetMembersResponse> AskGroupLeaders(Call& call,
+                                                           const v1::ListNodesResponse& cluster,
+                                                           const v1::QueryResponse& shards) {
+  ChannelPool channels;
+  std::map<uint32_t, v1::GetMembersResponse> leaders;
+  for (const uint32_t id : client::NodeGroups(cluster.layout())) {
+    auto members = client::GroupLeader(channels, call.cluster_id(), id)
+                       .Members(client::MasterAddresses(cluster, shards, id));
+    if (members.ok()) leaders[id] = *std::move(members);
+  }
+  return leaders;
 }
 
 absl::StatusOr<v1::GetMembersResponse> AskControllers(Call& call,
@@ -399,25 +414,6 @@ void AddNodeMethods(Handlers& handlers) {
   handlers.Add(MayStop);
   handlers.Add(RemoveNode);
   handlers.Add(WatchNodeRemoval);
-}
-
-namespace {
-
-constexpr absl::Duration kLayoutReadLimit = absl::Seconds(2);
-
-}  // namespace
-
-std::map<uint32_t, v1::GetMembersResponse> AskGroupLeaders(Call& call,
-                                                           const v1::ListNodesResponse& cluster,
-                                                           const v1::QueryResponse& shards) {
-  ChannelPool channels;
-  std::map<uint32_t, v1::GetMembersResponse> leaders;
-  for (const uint32_t id : client::NodeGroups(cluster.layout())) {
-    auto members = client::GroupLeader(channels, call.cluster_id(), id)
-                       .Members(client::MasterAddresses(cluster, shards, id));
-    if (members.ok()) leaders[id] = *std::move(members);
-  }
-  return leaders;
 }
 
 absl::Status AddMasterGroups(Call& call, api::GetStatusResponse& response) {

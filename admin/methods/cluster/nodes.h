@@ -13,11 +13,6 @@
 
 namespace ballast::admin {
 
-// The members of each group of masters in ballastd that has a leader, as that reports them.
-std::map<uint32_t, v1::GetMembersResponse> AskGroupLeaders(Call& call,
-                                                           const v1::ListNodesResponse& cluster,
-                                                           const v1::QueryResponse& shards);
-
 // Sets `master_groups`. Requires: the response has the settings.
 absl::Status AddMasterGroups(Call& call, api::GetStatusResponse& response);
 

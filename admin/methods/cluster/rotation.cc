@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "admin/methods/call.h"
+#include "admin/views.h"
 #include "catalog/identity/access_keys.h"
 #include "catalog/keys/key_ring.h"
 #include "catalog/keys/key_ring_store.h"
@@ -144,9 +145,10 @@ absl::StatusOr<api::KeyRotation> RotateKeys(Call& call, const api::RotateKeysReq
   if (before.phase() == v1::ROTATION_PHASE_SEALING) {
     // A controller that has not reported may still give out the old key as the current one.
     if (!before.waiting().empty()) return before;
-    RETURN_IF_ERROR(SealSecrets(call));
+    RETURN_IF_ERROR(client::ResealRecords(call.client));
     ASSIGN_OR_RETURN(warning, WrapKeyRingAgain(call, before.sealing_key_id()));
-    RETURN_IF_ERROR(SealSecrets(call));  // for writes that were in flight when the key changed
+    // For writes that were in flight when the key changed.
+    RETURN_IF_ERROR(client::ResealRecords(call.client));
   }
   v1::AdvanceRotationRequest request;
   request.set_from_phase(wanted.from_phase());
@@ -167,9 +169,7 @@ absl::StatusOr<api::KeyRotation> RotateKeys(Call& call, const api::RotateKeysReq
 void AddStatusWarning(const v1::Finding& finding, api::GetStatusResponse& status) {
   status.mutable_redundancy()->add_warnings(client::FindingLine(finding));
   *status.add_findings() = finding;
-  std::stable_sort(
-      status.mutable_findings()->begin(), status.mutable_findings()->end(),
-      [](const v1::Finding& a, const v1::Finding& b) { return a.severity() > b.severity(); });
+  SortFindings(status);
 }
 
 void AddRotationStatus(Call& call, api::GetStatusResponse& status) {
@@ -206,11 +206,6 @@ void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status) {
   }
 }
 
-void AddRotationMethods(Handlers& handlers) {
-  handlers.Add(GetKeyRotation);
-  handlers.Add(RotateKeys);
-}
-
 namespace {
 
 // The default for clients and administrators, whose certificates are not renewed automatically.
@@ -227,17 +222,14 @@ absl::StatusOr<v1::GetTrustResponse> GetTrust(Call& call) {
 class Conversion {
  public:
   Conversion(Call& call, const api::SecureRequest& options)
-      : call_(call),
-        options_(options),
-        cluster_id_(call.client.cluster().cluster_id()),
-        is_private_(!call.client.cluster().accepts_anyone()) {}
+      : call_(call), options_(options), is_private_(!call.client.cluster().accepts_anyone()) {}
 
   absl::Status Run() {
     ASSIGN_OR_RETURN(const v1::GetTrustResponse trust, GetTrust(call_));
     controllers_.assign(trust.controllers().begin(), trust.controllers().end());
     if (trust.mode() == v1::SECURITY_MODE_ENFORCED) {
       RETURN_IF_ERROR(SetMode(trust.mode()));
-      return SealSecrets(call_);
+      return client::ResealRecords(call_.client);
     }
     RETURN_IF_ERROR(FindServers());
     RETURN_IF_ERROR(SetMode(v1::SECURITY_MODE_ENROLLING));
@@ -248,7 +240,7 @@ class Conversion {
     if (options_.stop() == api::SecureRequest::STOP_PREPARED) return absl::OkStatus();
     RETURN_IF_ERROR(Advance(v1::SECURITY_MODE_ENFORCED));
     // Its masters may be waiting for the credentials that can now be issued.
-    return is_private_ && !has_master_ ? absl::OkStatus() : SealSecrets(call_);
+    return is_private_ && !has_master_ ? absl::OkStatus() : client::ResealRecords(call_.client);
   }
 
  private:
@@ -318,7 +310,6 @@ class Conversion {
 
   Call& call_;
   const api::SecureRequest& options_;
-  const std::string cluster_id_;
   const bool is_private_;  // it admits only the users of its one machine
   bool has_master_ = false;
   std::vector<std::string> controllers_;
@@ -405,9 +396,9 @@ absl::Status SecureCluster(Call& call, const api::SecureRequest& request) {
   return Conversion(call, request).Run();
 }
 
-absl::Status SealSecrets(Call& call) { return client::ResealRecords(call.client); }
-
 void AddSecurityMethods(Handlers& handlers) {
+  handlers.Add(GetKeyRotation);
+  handlers.Add(RotateKeys);
   handlers.Add(Secure);
   handlers.Add(IssueCredentials);
   handlers.Add(ListCredentials);

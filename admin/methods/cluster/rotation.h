@@ -13,15 +13,10 @@ void AddRotationStatus(Call& call, api::GetStatusResponse& status);
 // Adds one while stored secrets need a sealing key that the cluster lacks, if the caller may know.
 void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status);
 
-void AddRotationMethods(Handlers& handlers);
-
 // Keeps the findings ordered by severity.
 void AddStatusWarning(const v1::Finding& finding, api::GetStatusResponse& status);
 
 // Takes the cluster through the security modes while it serves. It can be interrupted and repeated.
 absl::Status SecureCluster(Call& call, const api::SecureRequest& request);
-
-// Encrypts the secrets of access keys, OpenID providers, webhooks and destinations with the current sealing key.
-absl::Status SealSecrets(Call& call);
 
 }  // namespace ballast::admin

@@ -47,6 +47,49 @@ namespace {
 
 constexpr absl::Duration kErasureLimitMin = absl::Seconds(30);
 
+std::string WithoutFinalSlash(const v1::Registry& registry, const std::string& what) {
+  const std::string bare(absl::StripSuffix(what, "/"));
+  return client::MatchServers(registry, what).empty() &&
+                 !client::MatchServers(registry, bare).empty()
+             ? bare
+             : what;
+}
+
+// For NODE:/path where the node's name is not its zone: the same with the node's host.
+std::string WithHostOfNode(Call& call, const std::string& what) {
+  const size_t colon = what.find(":/");
+  if (colon == std::string::npos) return what;
+  const auto listed = call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
+  if (!listed.ok()) return what;
+  for (const v1::Node& node : listed->nodes()) {
+    if (node.state() != v1::NODE_STATE_REMOVED && node.name() == what.substr(0, colon)) {
+      return absl::StrCat(HostOfAddress(node.address()), what.substr(colon));
+    }
+  }
+  return what;
+}
+
+// The chunk server that `what` names, with its predecessors. NOT_FOUND for no match or an ambiguous one.
+absl::StatusOr<client::NamedServers> LookUpServers(Call& call, const v1::Registry& registry,
+                                                   const std::string& what) {
+  if (what.empty()) {
+    return absl::NotFoundError(
+        "no chunk server matches ''; 'ballast disk list' lists ids and addresses");
+  }
+  std::string name = WithoutFinalSlash(registry, what);
+  if (client::MatchServers(registry, name).empty())
+    name = WithoutFinalSlash(registry, WithHostOfNode(call, what));
+  std::set<std::string> running_ids;
+  if (client::MatchServers(registry, name).size() > 1) {
+    ASSIGN_OR_RETURN(const client::ClusterStatus status, call.client.Status(&call.cancel));
+    // One that has not reported yet may be running.
+    for (const client::DiskState& disk : client::DiskStates(status)) {
+      if (!disk.lost()) running_ids.insert(disk.server_id);
+    }
+  }
+  return client::ChooseServers(registry, running_ids, name);
+}
+
 // A node lists a removed disk until it has moved the metadata away and erased the keys.
 absl::Status CheckDiskIsReleased(Call& call, const std::string& node,
                                  const v1::NodeStorageStatus::Disk& removed) {
@@ -346,52 +389,6 @@ void AddServerMethods(Handlers& handlers) {
   handlers.Add(UndrainServers);
   handlers.Add(ReclaimSpace);
   handlers.Add(AddDisk);
-}
-
-namespace {
-
-std::string WithoutFinalSlash(const v1::Registry& registry, const std::string& what) {
-  const std::string bare(absl::StripSuffix(what, "/"));
-  return client::MatchServers(registry, what).empty() &&
-                 !client::MatchServers(registry, bare).empty()
-             ? bare
-             : what;
-}
-
-// For NODE:/path where the node's name is not its zone: the same with the node's host.
-std::string WithHostOfNode(Call& call, const std::string& what) {
-  const size_t colon = what.find(":/");
-  if (colon == std::string::npos) return what;
-  const auto listed = call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
-  if (!listed.ok()) return what;
-  for (const v1::Node& node : listed->nodes()) {
-    if (node.state() != v1::NODE_STATE_REMOVED && node.name() == what.substr(0, colon)) {
-      return absl::StrCat(HostOfAddress(node.address()), what.substr(colon));
-    }
-  }
-  return what;
-}
-
-}  // namespace
-
-absl::StatusOr<client::NamedServers> LookUpServers(Call& call, const v1::Registry& registry,
-                                                   const std::string& what) {
-  if (what.empty()) {
-    return absl::NotFoundError(
-        "no chunk server matches ''; 'ballast disk list' lists ids and addresses");
-  }
-  std::string name = WithoutFinalSlash(registry, what);
-  if (client::MatchServers(registry, name).empty())
-    name = WithoutFinalSlash(registry, WithHostOfNode(call, what));
-  std::set<std::string> running_ids;
-  if (client::MatchServers(registry, name).size() > 1) {
-    ASSIGN_OR_RETURN(const client::ClusterStatus status, call.client.Status(&call.cancel));
-    // One that has not reported yet may be running.
-    for (const client::DiskState& disk : client::DiskStates(status)) {
-      if (!disk.lost()) running_ids.insert(disk.server_id);
-    }
-  }
-  return client::ChooseServers(registry, running_ids, name);
 }
 
 absl::StatusOr<v1::RegisteredServer> LookUpServer(Call& call, const v1::Registry& registry,

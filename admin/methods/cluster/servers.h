@@ -10,10 +10,7 @@
 
 namespace ballast::admin {
 
-// The chunk server that `what` names, with its predecessors. NOT_FOUND for no match or an ambiguous one.
-absl::StatusOr<client::NamedServers> LookUpServers(Call& call, const v1::Registry& registry,
-                                                   const std::string& what);
-// Only the current one.
+// The current chunk server that `what` names. NOT_FOUND for no match or an ambiguous one.
 absl::StatusOr<v1::RegisteredServer> LookUpServer(Call& call, const v1::Registry& registry,
                                                   const std::string& what);
 

@@ -91,14 +91,8 @@ std::vector<v1::UsageTotals> CollectUsage(Call& call, client::ClusterStatus& sta
 }
 
 void AddBucketCount(Call& call, api::GetStatusResponse& status) {
-  RunBriefly(call, absl::Seconds(5), [&](Call& brief) {
-    const absl::StatusOr<uint64_t> count = s3::Buckets(brief.client, &brief.cancel).Count();
-    if (count.ok()) status.mutable_space()->set_buckets(*count);
-  });
-}
-
-void AddWarningFindings(const client::Findings& findings, api::GetStatusResponse& status) {
-  for (const v1::Finding& finding : findings) AddStatusWarning(finding, status);
+  const absl::StatusOr<uint64_t> count = s3::Buckets(call.client, &call.cancel).Count();
+  if (count.ok()) status.mutable_space()->set_buckets(*count);
 }
 
 absl::StatusOr<api::ResetRecordResponse> ResetRecord(Call& call,
@@ -150,37 +144,33 @@ StatusPart StartStatusPart(Call& call, Add add) {
 
 void MergeStatusParts(std::vector<StatusPart>& parts, api::GetStatusResponse& response) {
   for (StatusPart& part : parts) response.MergeFrom(part.get());
-  std::stable_sort(
-      response.mutable_findings()->begin(), response.mutable_findings()->end(),
-      [](const v1::Finding& a, const v1::Finding& b) { return a.severity() > b.severity(); });
+  SortFindings(response);
+}
+
+template <typename Add>
+StatusPart StartBriefPart(Call& call, absl::Duration timeout, Add add) {
+  return StartStatusPart(call, [timeout, add](Call& own, api::GetStatusResponse& part) {
+    RunBriefly(own, timeout, [&](Call& brief) { add(brief, part); });
+  });
 }
 
 std::vector<StatusPart> StartRecordChecks(Call& call) {
   std::vector<StatusPart> parts;
-  const auto start = [&](absl::Duration timeout, void (*add)(Call&, api::GetStatusResponse&)) {
-    parts.push_back(StartStatusPart(call, [timeout, add](Call& own, api::GetStatusResponse& part) {
-      RunBriefly(own, timeout, [&](Call& brief) { add(brief, part); });
-    }));
+  const auto start = [&](absl::Duration timeout, auto find) {
+    const auto add = [find](Call& brief, api::GetStatusResponse& part) {
+      for (const v1::Finding& one : find(brief.client, &brief.cancel)) AddStatusWarning(one, part);
+    };
+    parts.push_back(StartBriefPart(call, timeout, add));
   };
-  start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
-    AddWarningFindings(FindEventBacklogs(brief.client, brief.control()), part);
+  start(absl::Seconds(5), [](client::Client& client, client::Cancellation* cancel) {
+    return FindEventBacklogs(client, {cancel, std::nullopt});
   });
-  start(absl::Seconds(2), [](Call& brief, api::GetStatusResponse& part) {
-    AddWarningFindings(s3::FindFailingEndpointJobs(brief.client, &brief.cancel), part);
-  });
-  start(absl::Seconds(2), [](Call& brief, api::GetStatusResponse& part) {
-    AddWarningFindings(s3::FindPlaintextInEncryptedBuckets(brief.client, &brief.cancel), part);
-  });
-  start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
-    AddWarningFindings(s3::FindExpiryDelay(brief.client, &brief.cancel), part);
-  });
-  start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
-    AddWarningFindings(s3::FindUnconfirmedCopy(brief.client, &brief.cancel), part);
-  });
-  start(absl::Seconds(5), AddSealingKeyStatus);
-  start(absl::Seconds(5), [](Call& brief, api::GetStatusResponse& part) {
-    AddWarningFindings(s3::FindUnreadableRecords(brief.client, &brief.cancel), part);
-  });
+  start(absl::Seconds(2), s3::FindFailingEndpointJobs);
+  start(absl::Seconds(2), s3::FindPlaintextInEncryptedBuckets);
+  start(absl::Seconds(5), s3::FindExpiryDelay);
+  start(absl::Seconds(5), s3::FindUnconfirmedCopy);
+  parts.push_back(StartBriefPart(call, absl::Seconds(5), AddSealingKeyStatus));
+  start(absl::Seconds(5), s3::FindUnreadableRecords);
   return parts;
 }
 
@@ -205,17 +195,13 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   const bool serves = client::CheckServing(status).ok();
   std::vector<StatusPart> parts;
   if (serves) {
-    parts.push_back(StartStatusPart(call, AddBucketCount));
+    parts.push_back(StartBriefPart(call, absl::Seconds(5), AddBucketCount));
     parts.push_back(StartStatusPart(call, [](Call& own, api::GetStatusResponse& part) {
       AddBucketStatus(own, absl::Seconds(10), part);
     }));
-  }
-  if (serves) {
-    parts.push_back(StartStatusPart(call, [](Call& own, api::GetStatusResponse& part) {
-      RunBriefly(own, absl::Seconds(5), [&](Call& brief) {
-        switchover::AddSwitchFindings(brief, part);
-        AddFenceNotice(brief, part);
-      });
+    parts.push_back(StartBriefPart(call, absl::Seconds(5), [](Call& brief, auto& part) {
+      switchover::AddSwitchFindings(brief, part);
+      AddFenceNotice(brief, part);
     }));
   }
   if (status.controller.ok()) parts.push_back(StartStatusPart(call, AddRotationStatus));

@@ -14,6 +14,7 @@
 #include "admin/methods/call.h"
 #include "admin/methods/edited.h"
 #include "admin/methods/identity/named_policies.h"
+#include "admin/switchover/state.h"
 #include "admin/views.h"
 #include "catalog/identity/named_policies.h"
 #include "common/base/printable.h"
@@ -251,12 +252,7 @@ absl::StatusOr<api::AccessKey> CreateLdapKey(Call& call, const api::CreateLdapKe
     return absl::InvalidArgumentError("name the directory user in 'user', and not in 'key'");
   api::CreateKeyRequest wanted = request.key();
   ASSIGN_OR_RETURN(*wanted.mutable_user(), PrepareAccount(call, request.user()));
-  api::AccessKey key;
-  RETURN_IF_ERROR(RunMethod(call, wanted, [&key](const Message& created) {
-    key.CopyFrom(created);
-    return absl::OkStatus();
-  }));
-  return key;
+  return switchover::CallHere<api::AccessKey>(call, wanted);
 }
 
 absl::StatusOr<api::ListLdapKeysResponse> ListLdapKeys(Call& call,

@@ -161,6 +161,41 @@ bool WarnUnlessKeyWorks(Call& call, const s3::Destination& destination,
   return false;
 }
 
+constexpr size_t kProbedBucketsMax = 3;  // the key need not have access to each
+constexpr absl::Duration kBucketListSilenceMax = absl::Seconds(5);
+
+// Probes in one of `buckets`, or else in one that the destination lists, and stores the result. With
+// `resets`, what only deliveries can show is forgotten. Without any bucket it does nothing.
+// After a failure, the record is unchanged.
+absl::Status ProbeDestination(Call& call, const s3::Destination& destination,
+                              std::vector<std::string> buckets, bool resets,
+                              google::protobuf::RepeatedPtrField<std::string>& warnings) {
+  s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
+                                   call.cancel);
+  if (buckets.empty()) {
+    s3::importer::StoreRequest list;
+    list.silence_max = kBucketListSilenceMax;
+    ASSIGN_OR_RETURN(const s3::importer::StoreReply reply, remote.Call(list));
+    if (s3::importer::HeaderOf(reply.headers, "server") == "Ballast")
+      return replication::StoreProbe(call.client, destination, {});
+    buckets = replication::BucketNamesIn(reply.body);
+  }
+  absl::Status status;
+  for (size_t i = 0; i < buckets.size() && i < kProbedBucketsMax && !absl::IsUnavailable(status);
+       ++i) {
+    auto found = replication::ProbeFeatures(remote, buckets[i]);
+    status = found.status();
+    if (!found.ok()) continue;
+    for (const std::string& warning : found->warnings) warnings.Add(PrintableText(warning));
+    if (resets) {
+      found->has.insert(replication::Limitation::kConditions);
+      found->has.insert(replication::Limitation::kUnequalParts);
+    }
+    return replication::StoreProbe(call.client, destination, *found);
+  }
+  return status;
+}
+
 // A failure is a warning, unless the probe was asked for.
 absl::Status ProbeBoundBuckets(Call& call, const s3::Destination& destination,
                                const s3::BoundTargets& found, bool is_requested,
@@ -352,9 +387,6 @@ void AddDestinationMethods(Handlers& handlers) {
 
 namespace {
 
-constexpr size_t kProbedBucketsMax = 3;  // the key need not have access to each
-constexpr absl::Duration kBucketListSilenceMax = absl::Seconds(5);
-
 void DescribeLimitations(const replication::Limitations& lacks,
                          const replication::Limitations& omitted,
                          google::protobuf::RepeatedPtrField<api::CopyLimitation>& messages) {
@@ -369,35 +401,6 @@ void DescribeLimitations(const replication::Limitations& lacks,
 }
 
 }  // namespace
-
-absl::Status ProbeDestination(Call& call, const s3::Destination& destination,
-                              std::vector<std::string> buckets, bool resets,
-                              google::protobuf::RepeatedPtrField<std::string>& warnings) {
-  s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
-                                   call.cancel);
-  if (buckets.empty()) {
-    s3::importer::StoreRequest list;
-    list.silence_max = kBucketListSilenceMax;
-    ASSIGN_OR_RETURN(const s3::importer::StoreReply reply, remote.Call(list));
-    if (s3::importer::HeaderOf(reply.headers, "server") == "Ballast")
-      return replication::StoreProbe(call.client, destination, {});
-    buckets = replication::BucketNamesIn(reply.body);
-  }
-  absl::Status status;
-  for (size_t i = 0; i < buckets.size() && i < kProbedBucketsMax && !absl::IsUnavailable(status);
-       ++i) {
-    auto found = replication::ProbeFeatures(remote, buckets[i]);
-    status = found.status();
-    if (!found.ok()) continue;
-    for (const std::string& warning : found->warnings) warnings.Add(PrintableText(warning));
-    if (resets) {
-      found->has.insert(replication::Limitation::kConditions);
-      found->has.insert(replication::Limitation::kUnequalParts);
-    }
-    return replication::StoreProbe(call.client, destination, *found);
-  }
-  return status;
-}
 
 void WarnOfLimitations(Call& call, const s3::Destination& destination, const std::string& bucket,
                        google::protobuf::RepeatedPtrField<std::string>& warnings) {

@@ -40,13 +40,6 @@ absl::Status CheckMayReplicateAll(const Call& call);
 
 // Probes destinations for administrators, and reports what their copies do not hold.
 
-// Probes in one of `buckets`, or else in one that the destination lists, and stores the result. With
-// `resets`, what only deliveries can show is forgotten. Without any bucket it does nothing.
-// After a failure, the record is unchanged.
-absl::Status ProbeDestination(Call& call, const s3::Destination& destination,
-                              std::vector<std::string> buckets, bool resets,
-                              google::protobuf::RepeatedPtrField<std::string>& warnings);
-
 // Probes in a remote bucket that is being bound, and adds a warning for each limitation.
 void WarnOfLimitations(Call& call, const s3::Destination& destination, const std::string& bucket,
                        google::protobuf::RepeatedPtrField<std::string>& warnings);

@@ -260,17 +260,6 @@ absl::Status VerifyReplication(Call& call, const api::VerifyReplicationRequest& 
   return first;
 }
 
-}  // namespace
-
-void AddReplicationProgressMethods(Handlers& handlers) {
-  AddCopyMethods(handlers);
-  handlers.Add(GetReplication);
-  handlers.Add(WaitForReplication);
-  handlers.Add(VerifyReplication);
-}
-
-namespace {
-
 // Those that this store has copied to the destination, or has taken over by a promotion, and no longer has.
 absl::StatusOr<std::set<std::string>> FindFormerBuckets(Call& call,
                                                         const std::string& destination) {
@@ -333,10 +322,7 @@ absl::StatusOr<s3::BoundTargets> FindPrunedTargets(Call& call,
 absl::Status PruneCopy(Call& call, const api::PruneCopyRequest& request,
                        Stream<api::PruneCopyResponse> stream) {
   ASSIGN_OR_RETURN(const s3::BoundTargets found, FindPrunedTargets(call, request));
-  if (found.targets.empty() && found.store_rules.empty()) {
-    return absl::FailedPreconditionError(
-        "there is no such replication rule; see 'ballast replicate list'");
-  }
+  if (found.targets.empty() && found.store_rules.empty()) return NoActiveRule();
   absl::Status first;
   for (const s3::BoundTarget& bound : found.targets) {
     if (bound.target.from_all && bound.bucket.name != kUnbucketed) {
@@ -392,7 +378,10 @@ void ReportEnd(Call& call, s3::SourceReports last, bool of_all) {
   s3::OfferSourceReports(call.client, ends, call.cancel);
 }
 
-void AddCopyMethods(Handlers& handlers) {
+void AddReplicationProgressMethods(Handlers& handlers) {
+  handlers.Add(GetReplication);
+  handlers.Add(WaitForReplication);
+  handlers.Add(VerifyReplication);
   handlers.Add(PruneCopy);
   handlers.Add(ForgetSource);
 }

@@ -12,7 +12,4 @@ void ReportToCopies(Call& call, const s3::TargetSelection& selection);
 // `last` was measured before the rules were removed: those for all buckets, or else the others.
 void ReportEnd(Call& call, s3::SourceReports last, bool of_all);
 
-// PruneCopy and ForgetSource.
-void AddCopyMethods(Handlers& handlers);
-
 }  // namespace ballast::admin

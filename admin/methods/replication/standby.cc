@@ -422,12 +422,6 @@ absl::StatusOr<api::DemoteCopyResponse> DemoteCopy(Call& call,
 
 }  // namespace
 
-void AddStandbyMethods(Handlers& handlers) {
-  handlers.Add(ReceiveSettings);
-  handlers.Add(PromoteCopy);
-  handlers.Add(DemoteCopy);
-}
-
 // The methods that move the writes between a store and its copy.
 
 namespace {
@@ -444,7 +438,10 @@ absl::Status ReturnFromCopy(Call& call, const api::ReturnFromCopyRequest& reques
 
 }  // namespace
 
-void AddSwitchMethods(Handlers& handlers) {
+void AddStandbyMethods(Handlers& handlers) {
+  handlers.Add(ReceiveSettings);
+  handlers.Add(PromoteCopy);
+  handlers.Add(DemoteCopy);
   handlers.Add(SwitchToCopy);
   handlers.Add(ReturnFromCopy);
   handlers.Add(switchover::TakeOver);
