@@ -139,17 +139,13 @@ void AddClassVerbs(Verbs& verbs) {
           "class set", "Choose the disks and the protection of a storage class",
           [flags](Command& command) { return RunClassSet(command, *flags); }, check)
       .Positional("CLASS", &flags->name, absl::StrJoin(kStorageClassNames, ", "))
+      .NoEnvironment()
       .String("--label", &flags->label, "Label of its disks, such as ssd or hdd; all: every disk")
-      .Environment("")
       .String("--survive", &flags->survive, "Number of its disks that may fail, 0 to 4")
-      .Environment("")
       .String("--erasure", &flags->erasure, "auto, compact, off or K+M, as in 'ballast protection'")
-      .Environment("")
       .Bool("--expendable", &flags->expendable,
             "Keep one copy, and delete an object when its disk is gone")
-      .Environment("")
       .Bool("--inherit", &flags->inherit, "Follow the store's protection again")
-      .Environment("")
       .Footer(
           "The protection of STANDARD is the store's. Stored objects move in the background.\n"
           "Example: ballast class set STANDARD_IA --label hdd --erasure 8+3");

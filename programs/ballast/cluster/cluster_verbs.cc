@@ -288,12 +288,11 @@ void AddCheckVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
   verbs.Add("fsck", "Check all chunks for problems", RunFsck)
       .Bool("--deep", &options.deep, "Read and verify every copy on disk now")
+      .NoEnvironment()
       .String("--purge", &options.purge,
               "Delete this quarantined chunk (16 hexadecimal digits) from --server; 'all' deletes "
               "every quarantined chunk, and what crashes left of unfinished writes")
-      .Environment("")
       .Texts("--server", &options.servers, "Server to purge the chunk from")
-      .Environment("")
       .Footer("Example: ballast fsck --purge 0003000000000012 --server 10.0.0.5:7600");
   const auto shard = std::make_shared<FlagText>();
   verbs
@@ -442,11 +441,10 @@ void AddKeyVerbs(Verbs& verbs) {
                        : absl::OkStatus();
           })
       .Positional("ID", &removal->id, "Access key id, as shown by 'key list'")
+      .NoEnvironment()
       .Bool("--keep-created", &removal->keep_created, s3::kKeepCreatedHelp)
-      .Environment("")
       .Bool("--disable-created", &removal->disable_created,
             "Disable the keys that were created with it, which is the default")
-      .Environment("")
       .Footer("Example: ballast key remove GZ3KQ5XN7M2DPA4RWT6B");
   verbs
       .Add("key end-sessions", "End all temporary credentials and console logins; access keys stay",

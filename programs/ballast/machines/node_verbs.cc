@@ -234,12 +234,11 @@ void AddNodeVerbs(Verbs& verbs) {
           [flags](const std::set<std::string>&) {
             return admin::InvitationLifetime(InviteRequestOf(*flags)).status();
           })
+      .NoEnvironment()
       .String("--address", &flags->host,
               "Host name or IP address at which other machines reach this one; only for the first "
               "token (default: the address of the default route)")
-      .Environment("")
       .Duration("--valid", &flags->valid, "Time until the token expires, at most 168h")
-      .Environment("")
       .Footer(
           "On a store of one machine, this enables mutual TLS and opens the "
           "cluster ports to the network, without downtime.\nExample: ballast machine add");
@@ -255,11 +254,10 @@ void AddNodeVerbs(Verbs& verbs) {
       .Add("machine remove", "Move a machine's data and votes to the others, and lock it out",
            [what](Command& command) { return RunNodeRemove(command, *what); })
       .Positional("MACHINE", what.get(), "Name or id, as shown by 'machine list'")
+      .NoEnvironment()
       .Bool("--force", &verbs.options.force,
             "Do not wait for its data to move, even if some is lost")
-      .Environment("")
       .Bool("--no-wait", &verbs.options.no_wait, "Return at once; the removal continues")
-      .Environment("")
       .Footer(
           "The machine may be running or dead. This cannot be undone.\nExample: ballast machine "
           "remove storage2");

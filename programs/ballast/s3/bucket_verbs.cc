@@ -176,7 +176,7 @@ void AddBucketVerbs(client::Verbs& verbs) {
   verbs.Add("bucket", "Create, show, configure and remove S3 buckets");
   verbs
       .Add("bucket create", "Create a private bucket, unless it exists",
-           [flags](client::Command& command) { return RunBucketCreate(command, *flags); })
+           WithFlags(RunBucketCreate, flags))
       .Positional("BUCKET", &flags->bucket, "Bucket name")
       .Bool("--object-lock", &flags->object_lock, "Enable object lock and versioning, permanently")
       .Footer("Example: ballast bucket create photos");
@@ -188,19 +188,17 @@ void AddBucketVerbs(client::Verbs& verbs) {
       .Positional("BUCKET", &flags->bucket, "Bucket name (default: all buckets)", false)
       .Footer("Sizes are those of one copy. Example: ballast bucket usage photos");
   verbs
-      .Add(
-          "bucket quota", "Show or set the most that S3 clients may store in a bucket",
-          [flags](client::Command& command) { return RunBucketQuota(command, *flags); },
-          [flags](const std::set<std::string>& given) { return CheckQuota(*flags, given); })
+      .Add("bucket quota", "Show or set the most that S3 clients may store in a bucket",
+           WithFlags(RunBucketQuota, flags),
+           [flags](const std::set<std::string>& given) { return CheckQuota(*flags, given); })
       .Positional("BUCKET", &flags->bucket, "Bucket name")
       .Positional("SIZE", &flags->quota,
                   "Limit for all versions and incomplete uploads, such as 500GiB, or none", false)
       .Footer("A change takes effect within a second. Example: ballast bucket quota photos 500GiB");
   verbs
-      .Add(
-          "bucket compression", "Show or set whether a bucket's new objects are compressed",
-          [flags](client::Command& command) { return RunBucketCompression(command, *flags); },
-          [flags](const std::set<std::string>& given) { return CheckCompression(*flags, given); })
+      .Add("bucket compression", "Show or set whether a bucket's new objects are compressed",
+           WithFlags(RunBucketCompression, flags),
+           [flags](const std::set<std::string>& given) { return CheckCompression(*flags, given); })
       .Positional("BUCKET", &flags->bucket, "Bucket name")
       .Positional("MODE", &flags->compression,
                   "on, off, or default to follow 'ballast settings --compression'", false)
@@ -264,16 +262,15 @@ void AddLimitVerb(client::Verbs& verbs, const std::string& noun, const std::stri
                   absl::Status (*run)(client::Command&, const LimitFlags&)) {
   const auto flags = std::make_shared<LimitFlags>();
   verbs
-      .Add(
-          noun + " limit", absl::StrCat("Show or set the request and bandwidth limits of a ", noun),
-          [flags, run](client::Command& command) { return run(command, *flags); },
-          [flags](const std::set<std::string>&) { return ParseLimitFlags(*flags); })
+      .Add(noun + " limit",
+           absl::StrCat("Show or set the request and bandwidth limits of a ", noun),
+           WithFlags(run, flags),
+           [flags](const std::set<std::string>&) { return ParseLimitFlags(*flags); })
       .Positional(placeholder, &flags->name, "The " + noun)
+      .NoEnvironment()
       .String("--requests", &flags->requests, "Requests per second at each endpoint, or none")
-      .Environment("")
       .String("--bandwidth", &flags->bandwidth,
               "Bytes per second at each endpoint, such as 50MiB, or none")
-      .Environment("")
       .Footer(absl::StrCat("Requests over a limit are delayed. Example: ballast ", noun, " limit ",
                            example, " --requests 100 --bandwidth 50MiB"));
 }
@@ -340,7 +337,7 @@ void AddClockVerb(client::Verbs& verbs) {
   const auto confirm = std::make_shared<bool>(false);
   verbs
       .Add("clock", "Show or end a delay of expiry after downtime or a change of the clock",
-           [confirm](client::Command& command) { return RunClock(command, *confirm); })
+           WithFlags(RunClock, confirm))
       .Bool("--confirm", confirm.get(),
             "Declare that the clock is and was correct; this can delete objects and end locks "
             "whose date has passed")

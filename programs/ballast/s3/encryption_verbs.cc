@@ -142,16 +142,14 @@ void AddEncryptionVerbs(client::Verbs& verbs) {
       .Positional("NAME", &verbs.options.key, "Key name")
       .Footer("Example: ballast encryption create-key invoices");
   verbs
-      .Add(
-          "encryption status", "Show the key ring, and verify that the master key opens it",
-          [flags](client::Command& command) { return RunEncryptionStatus(command, *flags); }, check)
+      .Add("encryption status", "Show the key ring, and verify that the master key opens it",
+           WithFlags(RunEncryptionStatus, flags), check)
       .String("--encryption-key-file", &flags->key_file, "Key file to verify")
       .Footer("Example: ballast encryption status");
   verbs
-      .Add(
-          "encryption rotate",
-          "Add a key for new objects and wrap the key ring anew; objects are not rewritten",
-          [flags](client::Command& command) { return RunEncryptionRotate(command, *flags); }, check)
+      .Add("encryption rotate",
+           "Add a key for new objects and wrap the key ring anew; objects are not rewritten",
+           WithFlags(RunEncryptionRotate, flags), check)
       .String("--encryption-key-file", &flags->key_file,
               "File with the new master key on its first line, and the current master key, if "
               "there is one, below it")

@@ -159,12 +159,9 @@ FlagSet& AddIntegrationValueFlags(FlagSet& set, IntegrationFlags& flags) {
 
 void AddIntegrationVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<IntegrationFlags>();
-  const auto with_flags = [flags](auto* run) {
-    return [flags, run](client::Command& command) { return run(command, *flags); };
-  };
   verbs.Add("integration", "Connect Vault, LDAP, Kafka, AMQP and webhooks");
   AddIntegrationValueFlags(verbs.Add("integration add", "Test an integration, and add or change it",
-                                     with_flags(RunIntegrationAdd)),
+                                     WithFlags(RunIntegrationAdd, flags)),
                            *flags)
       .Bool("--skip-test", &flags->skip_test, "Do not test the connection")
       .Bool("--force", &flags->force,
@@ -173,12 +170,12 @@ void AddIntegrationVerbs(client::Verbs& verbs) {
   verbs.Add("integration list", "List the integrations with their health", RunIntegrationList)
       .Footer("Example: ballast integration list");
   AddIntegrationValueFlags(verbs.Add("integration test", "Test the connection from a server",
-                                     with_flags(RunIntegrationTest)),
+                                     WithFlags(RunIntegrationTest, flags)),
                            *flags)
       .Footer("It stores nothing.\n\nExample: ballast integration test identity_ldap");
   verbs
       .Add("integration remove", "Remove an integration that is not in use",
-           with_flags(RunIntegrationRemove))
+           WithFlags(RunIntegrationRemove, flags))
       .Positional("ENTRY", &flags->entry, kEntryHelp)
       .Bool("--force", &flags->force,
             "Remove it even if objects become unreadable or events are discarded")
@@ -282,7 +279,7 @@ void AddWebhookVerbs(client::Verbs& verbs) {
   verbs
       .Add(
           "webhook add", "Add a receiver, and print the ARN by which buckets name it",
-          [flags](client::Command& command) { return RunWebhookAdd(command, *flags); },
+          WithFlags(RunWebhookAdd, flags),
           [flags](const std::set<std::string>&) {
             return flags->format == "minio" || flags->format == "aws"
                        ? absl::OkStatus()
@@ -302,7 +299,7 @@ void AddWebhookVerbs(client::Verbs& verbs) {
       .Footer("Example: ballast webhook list");
   verbs
       .Add("webhook remove", "Remove a webhook that has no buckets and no backlog",
-           [flags](client::Command& command) { return RunWebhookRemove(command, *flags); })
+           WithFlags(RunWebhookRemove, flags))
       .Positional("NAME", &flags->name,
                   "Its name, or kafka:ID or amqp:ID for the rules and backlog of a former broker")
       .Bool("--force", &flags->force, "Remove it although it is in use, and discard its events")

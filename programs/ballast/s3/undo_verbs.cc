@@ -233,9 +233,8 @@ void AddUndoVerbs(client::Verbs& verbs) {
   const char* const bucket_id_help =
       "One of the deleted buckets that had this name, or any (default: the latest bucket)";
   verbs
-      .Add(
-          "bucket undo", "Show or set how long deleted and replaced objects can be restored",
-          [flags](client::Command& command) { return RunBucketUndo(command, *flags); }, check)
+      .Add("bucket undo", "Show or set how long deleted and replaced objects can be restored",
+           WithFlags(RunBucketUndo, flags), check)
       .Positional("BUCKET", &flags->target, "Bucket name")
       .Positional("WINDOW", &flags->window,
                   "A duration such as 12h or 7d; 0 erases at once; default follows 'ballast "
@@ -246,22 +245,19 @@ void AddUndoVerbs(client::Verbs& verbs) {
           "up, the default window ends early. A bucket's own window does not.\n"
           "Example: ballast bucket undo photos 7d");
   verbs
-      .Add(
-          "deleted", "List the deleted buckets, or the deleted and replaced objects of a bucket",
-          [flags](client::Command& command) { return RunDeleted(command, *flags); }, check)
+      .Add("deleted", "List the deleted buckets, or the deleted and replaced objects of a bucket",
+           WithFlags(RunDeleted, flags), check)
       .Positional("BUCKET[/PREFIX]", &flags->target,
                   "The bucket, or the keys in it that start with PREFIX", false)
+      .NoEnvironment()
       .String("--since", &flags->since, since_help)
-      .Environment("")
       .String("--bucket-id", &flags->bucket_id, bucket_id_help)
-      .Environment("")
       .Footer(
           "An id is unique only within one key.\nExample: ballast deleted photos/2026/ --since "
           "10m");
   verbs
-      .Add(
-          "undelete", "Restore deleted objects, or a deleted bucket with its objects",
-          [flags](client::Command& command) { return RunUndelete(command, *flags); }, check)
+      .Add("undelete", "Restore deleted objects, or a deleted bucket with its objects",
+           WithFlags(RunUndelete, flags), check)
       .Positional("BUCKET[/KEY]", &flags->target, "A bucket, a key, or a prefix that ends with /")
       .NoEnvironment()
       .Bool("-r,--recursive", &flags->recursive, "Treat KEY as a prefix")
@@ -381,9 +377,8 @@ void AddRewindVerb(client::Verbs& verbs) {
     return absl::OkStatus();
   };
   verbs
-      .Add(
-          "rewind", "Restore a bucket to an earlier time or a snapshot",
-          [flags](client::Command& command) { return RunRewind(command, *flags); }, check)
+      .Add("rewind", "Restore a bucket to an earlier time or a snapshot",
+           WithFlags(RunRewind, flags), check)
       .Positional("BUCKET[/PREFIX]", &flags->target,
                   "The bucket, or the keys in it that start with PREFIX")
       .NoEnvironment()
@@ -551,12 +546,9 @@ absl::Status RunDetach(client::Command& command, const SnapshotFlags& flags) {
 
 void AddSnapshotVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<SnapshotFlags>();
-  const auto with_flags = [flags](auto run) {
-    return [flags, run](client::Command& command) { return run(command, *flags); };
-  };
   verbs
       .Add("bucket fork", "Create a writable bucket with the objects of another, without copying",
-           with_flags(RunFork),
+           WithFlags(RunFork, flags),
            [flags](const std::set<std::string>& given) {
              const bool is_past = given.contains("--at") || given.contains("--snapshot");
              return is_past ? CheckViewMoment(*flags) : absl::OkStatus();
@@ -571,14 +563,14 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
       .Footer("The fork is private. Example: ballast bucket fork photos trial");
   verbs
       .Add("bucket detach", "Make a fork an ordinary bucket, by copying what it inherits",
-           with_flags(RunDetach))
+           WithFlags(RunDetach, flags))
       .Positional("FORK", &flags->bucket, "Bucket name")
       .Footer("It can be used meanwhile. Example: ballast bucket detach trial");
 
   verbs.Add("snapshot", "Keep the present state of a versioned bucket under a name");
   verbs
       .Add("snapshot create", "Take a snapshot, whose versions cannot be deleted or expire",
-           with_flags(RunSnapshotCreate),
+           WithFlags(RunSnapshotCreate, flags),
            [flags](const std::set<std::string>& given) {
              return given.contains("NAME") ? CheckSnapshotName(flags->name) : absl::OkStatus();
            })
@@ -590,10 +582,12 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
           "Example: ballast snapshot create photos before-cleanup");
   verbs
       .Add("snapshot list", "List the snapshots, with the noncurrent versions that each holds",
-           with_flags(RunSnapshotList))
+           WithFlags(RunSnapshotList, flags))
       .Positional("BUCKET", &flags->bucket, "Bucket name (default: all buckets)", false)
       .Footer("Sizes are those of one copy. Example: ballast snapshot list photos");
-  verbs.Add("snapshot remove", "Remove a snapshot and its views", with_flags(RunSnapshotRemove))
+  verbs
+      .Add("snapshot remove", "Remove a snapshot and its views",
+           WithFlags(RunSnapshotRemove, flags))
       .Positional("BUCKET", &flags->bucket, "Bucket name")
       .Positional("NAME", &flags->name, "Snapshot name")
       .Footer(
@@ -603,7 +597,7 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
   verbs.Add("view", "Show an earlier state of a versioned bucket as a read-only bucket");
   verbs
       .Add("view add", "Add a view that S3 clients find in their list of buckets",
-           with_flags(RunViewAdd),
+           WithFlags(RunViewAdd, flags),
            [flags](const std::set<std::string>&) { return CheckViewMoment(*flags); })
       .Positional("NAME", &flags->name, "A bucket name that is not in use")
       .NoEnvironment()
@@ -614,10 +608,12 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
       .Footer(
           "The names BUCKET--at-20261224t180000z and BUCKET--snap-NAME work without this.\n"
           "Example: ballast view add photos-yesterday --of photos --at 1d");
-  verbs.Add("view list", "List the views that were added", with_flags(RunViewList))
+  verbs.Add("view list", "List the views that were added", WithFlags(RunViewList, flags))
       .Positional("BUCKET", &flags->bucket, "Only the views of this bucket", false)
       .Footer("Example: ballast view list");
-  verbs.Add("view remove", "Remove a view; its bucket and snapshot stay", with_flags(RunViewRemove))
+  verbs
+      .Add("view remove", "Remove a view; its bucket and snapshot stay",
+           WithFlags(RunViewRemove, flags))
       .Positional("NAME", &flags->name, "View name")
       .Footer("Example: ballast view remove photos-yesterday");
 }

@@ -132,10 +132,9 @@ absl::Status RunUsage(client::Command& command, const UsageFlags& flags) {
 void AddUsageVerb(client::Verbs& verbs) {
   const auto flags = std::make_shared<UsageFlags>();
   verbs
-      .Add(
-          "usage", "Show requests, traffic and stored bytes by bucket, user, key or tag",
-          [flags](client::Command& command) { return RunUsage(command, *flags); },
-          [flags](const std::set<std::string>& given) { return CheckUsageFlags(*flags, given); })
+      .Add("usage", "Show requests, traffic and stored bytes by bucket, user, key or tag",
+           WithFlags(RunUsage, flags),
+           [flags](const std::set<std::string>& given) { return CheckUsageFlags(*flags, given); })
       .NoEnvironment()
       .String("--by", &flags->by, "What a row is: bucket, user, key or tag")
       .String("--tag", &flags->tag,

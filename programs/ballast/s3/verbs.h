@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <memory>
+
 #include "programs/ballast/verbs.h"
 
 // The subcommands of `ballast` that work on the records of the S3 endpoint.
 
 namespace ballast::s3 {
+
+// The code of a verb that calls `run` with these flags, and keeps them alive.
+template <typename Run, typename Flags>
+client::VerbCode WithFlags(Run run, std::shared_ptr<Flags> flags) {
+  return [run, flags](client::Command& command) { return run(command, *flags); };
+}
 
 void AddBucketVerbs(client::Verbs& verbs);
 void AddSnapshotVerbs(client::Verbs& verbs);

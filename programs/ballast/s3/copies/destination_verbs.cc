@@ -198,10 +198,8 @@ void AddDestinationVerbs(client::Verbs& verbs) {
             "Add, list, change and remove the stores to which buckets are replicated");
   FlagSet& add =
       verbs
-          .Add(
-              "destination add", "Define another S3 store as a destination",
-              [flags](client::Command& command) { return RunDestinationAdd(command, *flags); },
-              check)
+          .Add("destination add", "Define another S3 store as a destination",
+               WithFlags(RunDestinationAdd, flags), check)
           .Positional("NAME", &flags->name, "1 to 64 letters, digits, hyphens and underscores")
           .Positional("URL", &flags->new_url, "Its S3 endpoint: http[s]://HOST[:PORT]");
   AddDestinationFlags(add, *flags, /*is_new=*/true)
@@ -210,15 +208,12 @@ void AddDestinationVerbs(client::Verbs& verbs) {
           "FILE");
   verbs.Add("destination list", "List the destinations with their buckets", RunDestinationList)
       .Footer("Example: ballast destination list");
-  FlagSet& set =
-      verbs
-          .Add(
-              "destination set", "Change the address, key or limits of a destination",
-              [flags](client::Command& command) { return RunDestinationSet(command, *flags); },
-              check)
-          .Positional("NAME", &flags->name, "Its name")
-          .String("--url", &flags->url, "A new address of the same store")
-          .Environment("");
+  FlagSet& set = verbs
+                     .Add("destination set", "Change the address, key or limits of a destination",
+                          WithFlags(RunDestinationSet, flags), check)
+                     .Positional("NAME", &flags->name, "Its name")
+                     .NoEnvironment()
+                     .String("--url", &flags->url, "A new address of the same store");
   AddDestinationFlags(set, *flags, /*is_new=*/false)
       .Bool("--probe", &flags->probe, "Test again which features it lacks")
       .Bool("--no-plaintext", &flags->no_plaintext, "Withdraw --allow-plaintext")
@@ -226,7 +221,7 @@ void AddDestinationVerbs(client::Verbs& verbs) {
       .Footer("Example: ballast destination set offsite --bandwidth 10MiB");
   verbs
       .Add("destination remove", "Remove a destination that no bucket uses",
-           [flags](client::Command& command) { return RunDestinationRemove(command, *flags); })
+           WithFlags(RunDestinationRemove, flags))
       .Positional("NAME", &flags->name, "Its name")
       .Footer("Example: ballast destination remove offsite");
 }

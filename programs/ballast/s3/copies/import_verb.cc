@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -203,12 +204,6 @@ absl::Status ImportWithProgress(const client::Command& command, const BucketJob&
   return status;
 }
 
-BucketImporter ImporterWithProgress(const client::Command& command) {
-  return [&command](const BucketJob& job, const std::vector<std::string>& prefixes) {
-    return ImportWithProgress(command, job, prefixes);
-  };
-}
-
 // Also records each complete bucket, so that it can be replicated back to `url`.
 BucketImporter RecordingImporter(const client::Command& command, const std::string& url) {
   return [&command, &url](BucketJob job, const std::vector<std::string>& prefixes) -> absl::Status {
@@ -251,7 +246,7 @@ DiskImport DiskImportOf(const client::Command& command, const ImportArguments& a
           command.cancel,
           arguments.selection,
           arguments.copies_identities(),
-          ImporterWithProgress(command)};
+          std::bind_front(ImportWithProgress, std::cref(command))};
 }
 
 absl::Status CheckRoomToConsume(const DiskImport& import, Store& destination,
@@ -433,14 +428,14 @@ void AddImportVerb(client::Verbs& verbs) {
   source.is_source = true;
   destination.name = "destination";
   destination.url = "http://127.0.0.1:9000";
-  FlagSet& flags = verbs.Add(
-      "import", "Copy buckets and users from another S3 store or from MinIO's disks",
-      [arguments](client::Command& command) { return importer::RunImport(command, *arguments); },
-      [arguments, &cli = verbs.options](const std::set<std::string>& given) {
-        arguments->destination_given = given.contains("--destination");
-        importer::WarnOfDefaultDestination(*arguments, given);
-        return importer::CheckImport(*arguments, cli);
-      });
+  FlagSet& flags =
+      verbs.Add("import", "Copy buckets and users from another S3 store or from MinIO's disks",
+                WithFlags(importer::RunImport, arguments),
+                [arguments, &cli = verbs.options](const std::set<std::string>& given) {
+                  arguments->destination_given = given.contains("--destination");
+                  importer::WarnOfDefaultDestination(*arguments, given);
+                  return importer::CheckImport(*arguments, cli);
+                });
   flags
       .Positional("SOURCE", &source.url,
                   "URL of the other store, such as https://minio:9000; with --from-disks, a disk")
@@ -453,39 +448,33 @@ void AddImportVerb(client::Verbs& verbs) {
               "Region to sign for, unless the source names its own")
       .String("--destination", &destination.url, "URL of Ballast's S3 endpoint");
   importer::AddStoreFlags(flags, destination, arguments->destination_secret_file);
-  const auto add_switch = [&flags](const char* name, bool& value, const char* help) {
-    flags.Bool(name, &value, help).Environment("");
-  };
-  add_switch("--dry-run", options.dry_run, "Report what would be copied, and copy nothing");
-  add_switch("--prune", options.prune, "Delete imported versions that the source no longer has");
-  add_switch("--refresh-tags", options.refresh_tags,
-             "Replace the tags and the grants of existing versions with the source's");
-  add_switch("--object-acls", options.object_acls,
-             "Copy the ACLs of objects in private buckets too");
-  add_switch(
-      "--ignore-etags", options.ignore_etags,
-      "For a source whose ETags look like MD5s but are not: verify only sizes and checksums");
-  add_switch(
-      "--force-settings", options.force_settings,
-      "Copy settings and identities even if the destination has other ones, or other objects");
-  add_switch("--identities", arguments->identities,
-             "Copy users, keys, groups and policies even if buckets are named");
-  add_switch("--no-identities", arguments->no_identities,
-             "Do not copy users, keys, groups and policies");
-  add_switch(
-      "--no-hidden-keys", arguments->no_hidden_keys,
-      "Do not search for the keys that MinIO's listing hides, such as a/b below an object a");
-  add_switch("--skip-damaged", options.skip_damaged,
-             "Copy the newer versions of a key even if an older one cannot be read");
-  add_switch("--allow-key-on-disks", arguments->allow_key_on_disks,
-             "With --from-disks: import encrypted objects although this store keeps its own key on "
-             "its disks");
-  add_switch("--from-disks", arguments->from_disks, "Read the disks of a stopped MinIO");
-  add_switch(
-      "--consume", options.consume,
-      "With --from-disks: delete each key from the disks once its copy is verified; irreversible");
-  flags.Texts("--bucket", &arguments->buckets, "BUCKET[/PREFIX] to copy; may be repeated")
-      .Environment("")
+  flags.NoEnvironment()
+      .Bool("--dry-run", &options.dry_run, "Report what would be copied, and copy nothing")
+      .Bool("--prune", &options.prune, "Delete imported versions that the source no longer has")
+      .Bool("--refresh-tags", &options.refresh_tags,
+            "Replace the tags and the grants of existing versions with the source's")
+      .Bool("--object-acls", &options.object_acls,
+            "Copy the ACLs of objects in private buckets too")
+      .Bool("--ignore-etags", &options.ignore_etags,
+            "For a source whose ETags look like MD5s but are not: verify only sizes and checksums")
+      .Bool("--force-settings", &options.force_settings,
+            "Copy settings and identities even if the destination has other ones, or other objects")
+      .Bool("--identities", &arguments->identities,
+            "Copy users, keys, groups and policies even if buckets are named")
+      .Bool("--no-identities", &arguments->no_identities,
+            "Do not copy users, keys, groups and policies")
+      .Bool("--no-hidden-keys", &arguments->no_hidden_keys,
+            "Do not search for the keys that MinIO's listing hides, such as a/b below an object a")
+      .Bool("--skip-damaged", &options.skip_damaged,
+            "Copy the newer versions of a key even if an older one cannot be read")
+      .Bool("--allow-key-on-disks", &arguments->allow_key_on_disks,
+            "With --from-disks: import encrypted objects although this store keeps its own key on "
+            "its disks")
+      .Bool("--from-disks", &arguments->from_disks, "Read the disks of a stopped MinIO")
+      .Bool("--consume", &options.consume,
+            "With --from-disks: delete each key from the disks once its copy is verified; "
+            "irreversible")
+      .Texts("--bucket", &arguments->buckets, "BUCKET[/PREFIX] to copy; may be repeated")
       .String(
           "--minio-root-user", &arguments->disks.root_user,
           "With --from-disks: MinIO's root user, whose service accounts become keys of the store")
@@ -496,11 +485,9 @@ void AddImportVerb(client::Verbs& verbs) {
       .String("--minio-root-access", &arguments->root_access,
               "With --from-disks: on, or off to import the root user's service accounts disabled "
               "(default: as MinIO has stored it)")
-      .Environment("MINIO_API_ROOT_ACCESS");
-  flags.Uint("--parallel", &options.parallel, "Keys to copy at a time")
-      .Environment("")
+      .Environment("MINIO_API_ROOT_ACCESS")
+      .Uint("--parallel", &options.parallel, "Keys to copy at a time")
       .Uint("--retries", &options.retries, "Retries after a temporary error, with growing delays")
-      .Environment("")
       .Footer(
           "Run it again to resume or to catch up. The exit status is 1 if any data was not "
           "copied.\n"

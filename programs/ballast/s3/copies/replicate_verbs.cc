@@ -355,9 +355,6 @@ FlagSet& AddSelection(FlagSet& set, ReplicateFlags& flags) {
 
 void AddReplicateVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<ReplicateFlags>();
-  const auto run = [flags](absl::Status (*code)(client::Command&, const ReplicateFlags&)) {
-    return [flags, code](client::Command& command) { return code(command, *flags); };
-  };
   const auto split = [flags](bool needs_destination) {
     return [flags, needs_destination](const std::set<std::string>&) {
       return SplitReplicateArguments(*flags, needs_destination);
@@ -366,8 +363,8 @@ void AddReplicateVerbs(client::Verbs& verbs) {
   verbs.Add("replicate", "Keep a copy of buckets in another store")
       .Footer("For the number of copies within this store, see 'ballast protection'.");
   verbs
-      .Add("replicate add", "Replicate a bucket, or all, to a destination", run(RunReplicateAdd),
-           split(true))
+      .Add("replicate add", "Replicate a bucket, or all, to a destination",
+           WithFlags(RunReplicateAdd, flags), split(true))
       .Positional("BUCKET", &flags->bucket, "The source; omitted with --all", /*required=*/false)
       .Positional("DESTINATION[/BUCKET]", &flags->destination,
                   "The copy, by default of the same name; created if it is missing",
@@ -387,7 +384,7 @@ void AddReplicateVerbs(client::Verbs& verbs) {
           "Example: ballast replicate add photos offsite/photos-copy");
   verbs
       .Add("replicate remove", "Stop replicating; the destination keeps its objects",
-           run(RunReplicateRemove), split(false))
+           WithFlags(RunReplicateRemove, flags), split(false))
       .Positional("BUCKET", &flags->bucket, "The source; omitted with --all", /*required=*/false)
       .Positional("DESTINATION[/BUCKET]", &flags->destination, "Only this copy", /*required=*/false)
       .Bool("--all", &flags->all, "Remove the rule for all buckets")
@@ -395,34 +392,33 @@ void AddReplicateVerbs(client::Verbs& verbs) {
       .Footer(
           "Pending changes are discarded; run 'ballast replicate wait' first.\n"
           "Example: ballast replicate remove photos offsite");
-  verbs.Add("replicate list", "List the rules", run(RunReplicateList))
+  verbs.Add("replicate list", "List the rules", WithFlags(RunReplicateList, flags))
       .Positional("BUCKET", &flags->bucket, "Only this bucket", /*required=*/false)
       .Footer("Example: ballast replicate list");
   AddSelection(
       verbs.Add("replicate status", "Show up to what time each copy is complete, and what fails",
-                run(RunReplicateStatus)),
+                WithFlags(RunReplicateStatus, flags)),
       *flags)
       .Footer("Example: ballast replicate status");
   AddSelection(
       verbs.Add("replicate wait", "Wait until all changes before this command have arrived",
-                run(RunReplicateWait)),
+                WithFlags(RunReplicateWait, flags)),
       *flags)
       .Duration("--limit", &flags->limit, "Fail after this time; 0s: never")
       .Environment("")
       .Footer("Example: ballast replicate wait photos --limit 10m");
   AddSelection(verbs.Add("replicate verify", "Compare the listings of buckets and their copies",
-                         run(RunReplicateVerify)),
+                         WithFlags(RunReplicateVerify, flags)),
                *flags)
+      .NoEnvironment()
       .Bool("--read-data", &flags->read_data, "Also download every version and compare its data")
-      .Environment("")
       .Bool("--repair", &flags->repair, "Send again what is missing or differs; nothing is deleted")
-      .Environment("")
       .Footer(
           "Exits with 1 if keys are missing or differ, and were not repaired.\n"
           "Example: ballast replicate verify photos --repair");
   AddSelection(verbs.Add("replicate prune",
                          "Delete objects at a Ballast destination that this store no longer has",
-                         run(RunReplicatePrune)),
+                         WithFlags(RunReplicatePrune, flags)),
                *flags)
       .Bool("--dry-run", &flags->dry_run, "List the keys without deleting them")
       .Environment("")
@@ -430,7 +426,7 @@ void AddReplicateVerbs(client::Verbs& verbs) {
   verbs
       .Add("replicate forget",
            "At a destination: stop showing a source that no longer replicates here",
-           run(RunReplicateForget))
+           WithFlags(RunReplicateForget, flags))
       .Positional("SOURCE", &flags->source, "Its name or cluster id")
       .Footer("Example: ballast replicate forget node1");
 }

@@ -231,14 +231,11 @@ void AddRestoreCopyVerb(client::Verbs& verbs) {
   arguments->endpoint.url = "http://127.0.0.1:9000";
   recovery::RestoreOptions& options = arguments->options;
   verbs
-      .Add(
-          "replicate restore", "Fill an empty store from the copy of a lost one",
-          [arguments](client::Command& command) {
-            return recovery::RunRestore(command, *arguments);
-          },
-          [arguments](const std::set<std::string>&) {
-            return recovery::CheckArguments(*arguments);
-          })
+      .Add("replicate restore", "Fill an empty store from the copy of a lost one",
+           WithFlags(recovery::RunRestore, arguments),
+           [arguments](const std::set<std::string>&) {
+             return recovery::CheckArguments(*arguments);
+           })
       .Positional("URL", &arguments->copy.url, "The destination of 'ballast replicate add --all'")
       .String("--sealing-key", &arguments->sealing_key_file,
               "File with the lost store's sealing key")

@@ -135,11 +135,10 @@ void AddSwitchVerbs(client::Verbs& verbs) {
           "Example: ballast replicate switch --key ID --secret-file FILE --url "
           "https://home.example.net");
   verbs.Add("replicate takeover", "At the standby: replace a source that is lost", take_over)
+      .NoEnvironment()
       .Bool("--allow-incomplete", &flags->allow_incomplete,
             "Continue although the standby may be incomplete")
-      .Environment("")
       .Bool("--dry-run", &flags->dry_run, "Only check, and list the changes")
-      .Environment("")
       .Footer("If it is interrupted, run it again.\nExample: ballast replicate takeover --dry-run");
   AddSwitchFlags(verbs.Add("replicate return",
                            "At the original source: move the writes back from the standby", back),
@@ -182,7 +181,7 @@ void AddStandbyVerbs(client::Verbs& verbs) {
   verbs
       .Add("replicate promote",
            "At a standby: activate the source's access keys and bucket settings",
-           [dry_run](client::Command& command) { return RunPromote(command, *dry_run); })
+           WithFlags(RunPromote, dry_run))
       .Bool("--dry-run", dry_run.get(), "Only list the changes")
       .Environment("")
       .Footer("Example: ballast replicate promote --dry-run");

@@ -68,12 +68,11 @@ absl::Status RunExplainAccess(client::Command& command, const AccessFlags& flags
 void AddExplainAccessVerb(client::Verbs& verbs) {
   const auto question = std::make_shared<AccessFlags>();
   verbs
-      .Add(
-          "explain access", "Name the statement or grant that allows or denies an S3 request",
-          [question](client::Command& command) { return RunExplainAccess(command, *question); },
-          [question](const std::set<std::string>&) {
-            return admin::CheckAccessQuestion(AccessRequestOf(*question));
-          })
+      .Add("explain access", "Name the statement or grant that allows or denies an S3 request",
+           WithFlags(RunExplainAccess, question),
+           [question](const std::set<std::string>&) {
+             return admin::CheckAccessQuestion(AccessRequestOf(*question));
+           })
       .Positional("ACTION", &question->operation,
                   "An operation such as HeadObject, or an action such as s3:GetObject")
       .Positional("RESOURCE", &question->resource, "BUCKET or BUCKET/KEY", false)
@@ -296,17 +295,16 @@ void AddPolicyVerbs(client::Verbs& verbs) {
   const auto add = [&](const std::string& name, const std::string& help, auto run) -> FlagSet& {
     return verbs
         .Add(
-            name, help, [holder, run](client::Command& command) { return run(command, *holder); },
+            name, help, WithFlags(run, holder),
             [holder](const std::set<std::string>& given) {
               return holder->user.empty() == holder->bucket.empty() ||
                              given.contains("--user") == given.contains("--bucket")
                          ? client::Misuse("give either --user or --bucket")
                          : absl::OkStatus();
             })
+        .NoEnvironment()
         .String("--user", &holder->user, "The user whose policy it is")
-        .Environment("")
-        .String("--bucket", &holder->bucket, "The bucket whose policy it is")
-        .Environment("");
+        .String("--bucket", &holder->bucket, "The bucket whose policy it is");
   };
   add("policy set", "Validate and store a policy; takes effect within a second", RunPolicySet)
       .Positional("FILE", &holder->file, "The policy in JSON; - for standard input")
@@ -321,16 +319,12 @@ void AddPolicyVerbs(client::Verbs& verbs) {
 
 void AddAccessVerbs(client::Verbs& verbs) {
   const auto user = std::make_shared<client::FlagText>();
-  verbs
-      .Add("key list", "List the access keys, without their secrets",
-           [user](client::Command& command) { return RunKeyList(command, *user); })
+  verbs.Add("key list", "List the access keys, without their secrets", WithFlags(RunKeyList, user))
       .String("--user", user.get(), "Only this user's keys; 'ballast' is the store's own account")
       .Environment("")
       .Footer("Example: ballast key list");
   const auto id = std::make_shared<std::string>();
-  verbs
-      .Add("key show", "Show an access key and its policy",
-           [id](client::Command& command) { return RunKeyShow(command, *id); })
+  verbs.Add("key show", "Show an access key and its policy", WithFlags(RunKeyShow, id))
       .Positional("ID", id.get(), "Access key id, as shown by 'key list'")
       .Footer("Example: ballast key show GZ3KQ5XN7M2DPA4RWT6B");
   AddUserVerbs(verbs);

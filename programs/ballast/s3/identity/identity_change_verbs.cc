@@ -231,9 +231,7 @@ void AddUserGroupVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<UserGroupFlags>();
   const auto add = [&](const std::string& word, const std::string& help, const std::string& more,
                        auto run) -> FlagSet& {
-    return verbs
-        .Add("user group " + word, help,
-             [flags, run](client::Command& command) { return run(command, *flags); })
+    return verbs.Add("user group " + word, help, WithFlags(run, flags))
         .Positional("GROUP", &flags->name, "The group's name")
         .Footer(absl::StrCat("Example: ballast user group ", word, " staff", more));
   };
@@ -327,8 +325,7 @@ absl::Status RunPolicyAttach(client::Command& command, const NamedPolicyFlags& f
 void AddNamedPolicyVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<NamedPolicyFlags>();
   const auto add = [&](const std::string& name, const std::string& help, auto run) -> FlagSet& {
-    return verbs
-        .Add(name, help, [flags, run](client::Command& command) { return run(command, *flags); })
+    return verbs.Add(name, help, WithFlags(run, flags))
         .Positional("NAME", &flags->name, "The named policy");
   };
   add("policy create", "Create or replace a named policy; takes effect within a second",
@@ -357,10 +354,9 @@ void AddNamedPolicyVerbs(client::Verbs& verbs) {
                          : absl::OkStatus();
             })
         .Positionals("NAME", &flags->names, "Named policies")
+        .NoEnvironment()
         .String("--user", &flags->user, "The user")
-        .Environment("")
         .String("--group", &flags->group, "The group of users")
-        .Environment("")
         .Footer(absl::StrCat("Example: ballast ", name, " readwrite --user alice"));
   }
 }

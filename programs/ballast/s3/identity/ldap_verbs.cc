@@ -93,10 +93,9 @@ absl::Status RunLdapLogout(client::Command& command, const LdapFlags& flags) {
 }
 
 FlagSet& AddLdapHolderFlags(FlagSet& verb, LdapFlags& flags) {
-  return verb.String("--user", &flags.user, kLdapUserHelp)
-      .Environment("")
-      .String("--group", &flags.group, "A group's DN")
-      .Environment("");
+  return verb.NoEnvironment()
+      .String("--user", &flags.user, kLdapUserHelp)
+      .String("--group", &flags.group, "A group's DN");
 }
 
 }  // namespace
@@ -120,24 +119,23 @@ void AddLdapVerbs(client::Verbs& verbs) {
     return AddLdapHolderFlags(verb, *flags);
   };
   change("ldap attach", "Attach named policies to a directory user or group", true)
-      .Bool("--skip-lookup", &flags->skip_lookup, "Accept the DN without asking the directory")
-      .Environment("");
+      .Bool("--skip-lookup", &flags->skip_lookup, "Accept the DN without asking the directory");
   change("ldap detach", "Detach named policies; a DN need not exist any more", false);
-  const auto add = [&](const char* name, const char* help, auto run) -> FlagSet& {
-    return verbs.Add(name, help,
-                     [flags, run](client::Command& command) { return run(command, *flags); });
-  };
-  AddLdapHolderFlags(
-      add("ldap policies", "List the users and groups that have policies", RunLdapPolicies), *flags)
+  AddLdapHolderFlags(verbs.Add("ldap policies", "List the users and groups that have policies",
+                               WithFlags(RunLdapPolicies, flags)),
+                     *flags)
       .Texts("--policy", &flags->policies, "A named policy; may be repeated")
-      .Environment("")
       .Footer("Example: ballast ldap policies --user alice");
   client::AddCreateKeyVerb(verbs, /*for_ldap=*/true);
-  add("ldap keys", "List the known directory users and their access keys", RunLdapKeys)
+  verbs
+      .Add("ldap keys", "List the known directory users and their access keys",
+           WithFlags(RunLdapKeys, flags))
       .String("--user", &flags->user, kLdapUserHelp)
       .Environment("")
       .Footer("Example: ballast ldap keys");
-  add("ldap logout", "End a user's STS sessions and console logins", RunLdapLogout)
+  verbs
+      .Add("ldap logout", "End a user's STS sessions and console logins",
+           WithFlags(RunLdapLogout, flags))
       .Positional("USER", &flags->name, kLdapUserHelp)
       .Footer("Example: ballast ldap logout alice");
 }
@@ -254,10 +252,10 @@ void AddOpenIdVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<OpenIdFlags>();
   api::PutOpenIdProviderRequest& request = flags->request;
   verbs.Add("openid", "Add, list and remove OpenID Connect providers");
-  auto& add = verbs.Add(
-      "openid add", "Add a provider for the console's login and for STS, and print its role",
-      [flags](client::Command& command) { return RunOpenIdAdd(command, *flags); },
-      [flags](const std::set<std::string>&) { return CheckOpenIdFlags(*flags); });
+  auto& add = verbs.Add("openid add",
+                        "Add a provider for the console's login and for STS, and print its role",
+                        WithFlags(RunOpenIdAdd, flags),
+                        [flags](const std::set<std::string>&) { return CheckOpenIdFlags(*flags); });
   add.Positional("NAME", request.mutable_name(), "1 to 64 letters, digits, hyphens and underscores")
       .NoEnvironment()
       .String("--config-url", request.mutable_config_url(),
