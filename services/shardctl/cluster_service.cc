@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "protos/cluster_service.grpc.pb.h"
+#include "services/shardctl/core/cluster_rules.h"
+#include "services/shardctl/core/rotation_rules.h"
+#include "services/shardctl/port_probe.h"
 #include "services/shardctl/shardctl_service.h"
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
