@@ -7,7 +7,7 @@ ballast_library(client_logic
     admin/disk_states.cc admin/maintenance_client.cc admin/member_status.cc admin/redundancy.cc
     admin/server_names.cc admin/shard_arrival.cc
     backup/backup_file.cc backup/save.cc
-    chunk/chunk_transport.cc chunk/chunk_upload.cc
+    chunk/chunk_transport.cc
     health/capacity.cc health/classes.cc health/cluster_nodes.cc health/findings.cc health/machine_findings.cc
     health/may_stop.cc health/new_objects.cc health/protection.cc health/redundancy_rules.cc health/store_findings.cc
     master/gathering_master_api.cc master/metadata_batch.cc master/metadata_client.cc
@@ -16,7 +16,7 @@ ballast_library(client_logic
     object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc object/chunk_reader_decoding.cc
     object/draft_writer.cc object/draft_writer_encoding.cc object/draft_writer_links.cc object/forks.cc
     object/object_lister.cc
-    object/object_reader.cc object/object_source.cc object/object_writer.cc object/read_ahead.cc object/replica_counts.cc
+    object/object_reader.cc object/object_writer.cc object/replica_counts.cc
     object/space_wait.cc object/transfer_memory.cc object/uploads.cc object/versions.cc object/write_guard.cc
     pool/pool_ring.cc
   DEPS common_cli common_env common_retry common_routing common_security common_types)

@@ -4,7 +4,7 @@
 ballast_library(gateway_logic
   SOURCES
     gateway.cc options.cc
-    embedded/adopted_chunks.cc embedded/config_history.cc embedded/reported_usage.cc embedded/scratch_folder.cc
+    embedded/adopted_chunks.cc embedded/config_history.cc embedded/scratch_folder.cc
     protocol/dispatcher.cc protocol/json_scanner.cc protocol/json_value.cc protocol/message_reader.cc
     remote/cluster_views.cc
   ALONE

@@ -119,7 +119,7 @@ struct EmbeddedBackendOptions {
   uint64_t chunk_bytes = kChunkBytesMax;
   // How often servers send heartbeats; one that misses three is dead.
   absl::Duration heartbeat_interval = absl::Seconds(5);
-  // Rebalance in the background, as a cluster of chunk servers does. embedded/reported_usage.h
+  // Rebalance in the background, as a cluster of chunk servers does. ReportedUsage
   // computes how full the servers of messages are.
   bool auto_rebalance = false;
   std::string pool = "default";  // of add_server, remove_server, get_server

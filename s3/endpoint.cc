@@ -11,7 +11,7 @@
 #include "client/object/transfer_memory.h"
 #include "common/base/status_macros.h"
 #include "common/env/periodic_job.h"
-#include "common/metrics/certificate_metrics.h"
+#include "common/metrics/samples.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
 #include "protos/findings.pb.h"

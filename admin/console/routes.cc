@@ -33,7 +33,7 @@
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/env/clock.h"
-#include "common/env/sockets/peer_user.h"
+#include "common/env/sockets/tcp_socket.h"
 #include "common/metrics/samples.h"
 #include "common/security/crypto.h"
 #include "s3/integrations/ldap/directory.h"

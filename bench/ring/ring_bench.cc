@@ -25,7 +25,6 @@
 #include "common/cli/command_line.h"
 #include "common/routing/hash_ring.h"
 #include "common/routing/shard_router.h"
-#include "common/routing/shared_ring.h"
 
 namespace ballast::bench {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "client/master/retry_scope.h"
+#include "client/master/retry_loop.h"
 #include "client/master/writer_scope.h"
 #include "common/env/optional_thread.h"
 

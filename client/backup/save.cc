@@ -11,7 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
-#include "common/types/cluster/shard_image_name.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "protos/backup_service.pb.h"
 #include "protos/cluster_service.pb.h"

@@ -61,7 +61,7 @@ class DiskCall {
 
 namespace {
 
-void ReadAhead(const OwnChunkServers& servers, const ChunkReadRequest& request) {
+void LoadUpcoming(const OwnChunkServers& servers, const ChunkReadRequest& request) {
   for (UpcomingRead& read : request.upcoming()) {
     if (read.range.handle == request.handle) continue;
     read.range.ahead = true;
@@ -133,7 +133,7 @@ absl::StatusOr<ChunkRoute::ReadEnd> InProcessTransport::ContinueRead(
     if (!servers_->LoadOwnChunk(server_id, range, call.Done())) {
       return chunk.has_value() ? ReadEnd::kNeedsServer : ReadEnd::kNotReached;
     }
-    if (request.upcoming) ReadAhead(*servers_, request);
+    if (request.upcoming) LoadUpcoming(*servers_, request);
     std::vector<std::string> watched;
     if (request.leave_if_silent) watched.push_back(request.replica.address());
     const std::optional<absl::Status> status = call.Wait(watched, request.timeout);

@@ -29,7 +29,6 @@
 #include "common/rpc/bulk/bulk_frame.h"
 #include "common/rpc/bulk/raw_block_codec.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/deadline.h"
 #include "common/rpc/peers/patience.h"
 #include "common/rpc/peers/peer_watch.h"
 #include "common/rpc/status_bridge.h"

@@ -18,7 +18,7 @@
 #include "common/rpc/bulk/buffer_pool.h"
 #include "common/rpc/bulk/bulk_channel.h"
 #include "common/rpc/bulk/bulk_dialer.h"
-#include "common/rpc/bulk/bulk_limits.h"
+#include "common/rpc/rpc_limits.h"
 
 namespace ballast::client {
 

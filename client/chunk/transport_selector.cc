@@ -10,9 +10,9 @@
 #include "client/chunk/chunk_route.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
-#include "common/rpc/bulk/bulk_limits.h"
-#include "common/types/chunks/view_handle.h"
+#include "common/rpc/rpc_limits.h"
 #include "common/types/error.h"
+#include "common/types/ids.h"
 
 namespace ballast::client {
 namespace {

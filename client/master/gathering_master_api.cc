@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/master/gathering_master_api.h"
-
 #include <atomic>
 #include <deque>
 #include <map>

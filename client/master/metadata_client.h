@@ -16,7 +16,6 @@
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/types/span.h"
-#include "client/master/inherited_reads.h"
 #include "client/master/master_api.h"
 #include "client/master/retry_loop.h"
 #include "client/master/routing_cache.h"
@@ -25,10 +24,40 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
+#include "common/types/objects/buckets.h"
+#include "common/types/objects/forks.h"
 #include "protos/common.pb.h"
 #include "protos/master_service.pb.h"
 
 namespace ballast::client {
+
+// Completes a StatObject or GetObject in a fork that a master has refused with INHERITED.
+class InheritedRead {
+ public:
+  InheritedRead(const std::string& key, const absl::Status& refusal)
+      : fork_(BucketOfKey(key)), detail_(DetailOf(refusal).value_or(v1::ErrorDetail())) {}
+
+  template <typename Request>
+  Request ToParent(Request request) const {
+    request.set_key(KeyInBucket(request.key(), detail_.fork().parent()));
+    request.clear_version_id();
+    request.mutable_as_of()->set_snapshot_id(detail_.fork().snapshot_id());
+    return request;
+  }
+
+  void FromParent(v1::ObjectInfo& object) const {
+    Inherit(fork_, detail_.fork(), object);
+    object.set_noncurrent_unix_ms(detail_.noncurrent_unix_ms());
+  }
+
+ private:
+  std::string fork_;
+  v1::ErrorDetail detail_;
+};
+
+inline bool IsInherited(const absl::Status& status) {
+  return !status.ok() && ReasonOf(status) == v1::REASON_INHERITED;
+}
 
 // Names this client's mutations, so that each is applied once however often it is retried.
 //

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/master/retry_scope.h"
 #include "common/base/check.h"
 #include "common/types/error.h"
 

@@ -1,22 +1,54 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <utility>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "client/master/call_pace.h"
 #include "client/public/cancellation.h"
 #include "client/public/options.h"
+#include "common/base/delay_estimator.h"
 #include "common/base/rng.h"
+#include "common/base/steady_time.h"
+#include "common/rpc/peers/patience.h"
 
 namespace ballast::client {
 
 // When and whether to try a failed call again. Pure: no clock, no waiting, no channel; the caller
 // says how many tries it made and how long ago it began, and does the waiting itself.
+
+// How slow the cluster is for one client. Only calls that succeed count, so a server that hangs
+// lengthens no timeout. Thread-safe.
+class CallPace {
+ public:
+  void OnSuccess(SteadyTime begin, SteadyTime now) {
+    if (now - begin < kUsual) return;
+    absl::MutexLock lock(&mu_);
+    delays_.Record(now - begin, now.SinceOrigin());
+  }
+
+  // The factor, at least 1, for timeouts that were chosen for a quiet cluster.
+  double Factor(SteadyTime now) const {
+    absl::MutexLock lock(&mu_);
+    const absl::Duration timeout = TimeoutFor(kQuiet, delays_.Get(now.SinceOrigin()), kLongest);
+    return absl::FDivDuration(std::max(timeout, AdaptedTimeout(kQuiet)), kQuiet);
+  }
+
+ private:
+  static constexpr absl::Duration kUsual = absl::Milliseconds(100);
+  static constexpr absl::Duration kQuiet = absl::Seconds(1);
+  static constexpr absl::Duration kLongest = absl::Seconds(20);
+
+  mutable absl::Mutex mu_;
+  DelayEstimator delays_ ABSL_GUARDED_BY(mu_);
+};
 
 // What one try tells about the operation.
 enum class TryOutcome {
@@ -112,5 +144,39 @@ class RetryLoop {
 
 // `status` with `prefix` in front of its text; code and reason kept.
 absl::Status Annotate(const absl::Status& status, absl::string_view prefix);
+
+// While it exists, the calls of this thread that have the limits `usual` retry for `total` instead. A shared
+// client can thus work with the time limit of each of its callers. The innermost scope counts.
+class RetryScope {
+ public:
+  RetryScope(const RetryLimits& usual, absl::Duration total)
+      : usual_(usual), total_(total), outer_(std::exchange(current_, this)) {}
+  // Continues the Current() of another thread, which outlives this scope.
+  explicit RetryScope(const RetryScope* other) : outer_(std::exchange(current_, other)) {}
+  ~RetryScope() { current_ = outer_; }
+  RetryScope(const RetryScope&) = delete;
+  RetryScope& operator=(const RetryScope&) = delete;
+
+  // Null outside any scope.
+  static const RetryScope* Current() { return current_; }
+
+  // The limits that a call with `limits` has on this thread.
+  static RetryLimits Apply(RetryLimits limits) {
+    if (current_ != nullptr && limits.total == current_->usual_.total &&
+        limits.total_if_slow == current_->usual_.total_if_slow) {
+      limits.total = current_->total_;
+      limits.total_if_slow = absl::ZeroDuration();
+      limits.space_wait.reset();
+    }
+    return limits;
+  }
+
+ private:
+  static inline thread_local const RetryScope* current_ = nullptr;
+
+  const RetryLimits usual_ = {};
+  const absl::Duration total_ = absl::ZeroDuration();
+  const RetryScope* const outer_;
+};
 
 }  // namespace ballast::client

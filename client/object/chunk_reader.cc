@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/master/retry_loop.h"
 #include "common/base/status_macros.h"
-#include "common/types/chunks/view_handle.h"
 #include "common/types/error.h"
+#include "common/types/ids.h"
 #include "common/types/limits.h"
 
 namespace ballast::client {

@@ -13,7 +13,6 @@
 #include "client/chunk/chunk_transport.h"
 #include "client/master/metadata_client.h"
 #include "client/object/chunk_pages.h"
-#include "client/object/read_ahead.h"
 #include "client/public/options.h"
 #include "common/base/crc.h"
 #include "common/base/rng.h"

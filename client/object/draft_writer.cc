@@ -9,7 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/master/writer_scope.h"
-#include "client/object/object_source.h"
+#include "client/object/object_reader.h"
 #include "client/object/space_wait.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"

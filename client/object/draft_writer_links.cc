@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/object/draft_writer.h"
-#include "client/object/object_source.h"
+#include "client/object/object_reader.h"
 #include "common/base/status_macros.h"
 #include "common/types/chunks/compressed_chunk.h"
 #include "common/types/chunks/stripe.h"

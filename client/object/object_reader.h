@@ -10,9 +10,11 @@
 #include "absl/status/statusor.h"
 #include "client/chunk/chunk_transport.h"
 #include "client/master/metadata_client.h"
+#include "client/object/chunk_reader.h"
 #include "client/object/object_writer.h"
 #include "client/public/options.h"
 #include "client/public/sink.h"
+#include "client/public/source.h"
 
 namespace ballast::client {
 
@@ -49,7 +51,7 @@ class ObjectReader {
 };
 
 // Copies an object within the cluster: bytes and user metadata. Chunk servers fetch the bytes
-// from each other (object_source.h).
+// from each other (ObjectSource).
 //
 // Guarantees: the target is one generation of the source, bytes and metadata alike, or nothing
 // changed. A source that is replaced meanwhile is read to the end within its grace period; one that
@@ -73,6 +75,46 @@ class ObjectCopier {
   MetadataClient& metadata_;
   ObjectReader& reader_;
   ObjectWriter& writer_;
+};
+
+// A range of one generation of a stored object, as what a Put to the same cluster reads. Such a Put has chunk
+// servers link or copy it; ReadAt is for what they cannot: inline values, parts of blocks, compressed chunks, and whatever they failed at.
+//
+// Thread-safe. Lifetime: all that it is given by reference or pointer outlives it. Failure: as ObjectReader::Get.
+class ObjectSource final : public Source {
+ public:
+  // Requires: begin <= end <= the object's size.
+  ObjectSource(MetadataClient& metadata, ChunkTransport& transport, ServerHealth& health,
+               const ClientOptions& options, v1::GetObjectResponse object, uint64_t begin,
+               uint64_t end, Cancellation* cancel);
+
+  // Must be OK before the rest is used.
+  absl::Status Check() const { return pages_.Check(); }
+
+  bool rereadable() const override { return true; }
+  std::optional<uint64_t> size_bytes() const override { return end_ - begin_; }
+  absl::StatusOr<size_t> ReadAt(uint64_t offset, char* out, size_t bytes,
+                                const Cancellation& stop) override;
+  ObjectSource* in_chunks() override { return object_.object().is_inline() ? nullptr : this; }
+
+  // How long its chunks are, going by the first ones.
+  uint64_t chunk_bytes() const;
+  // What one new chunk is to hold from this offset of the range on. Without sources: servers cannot copy it.
+  absl::StatusOr<v1::CopyChunkRequest> PlanCopy(uint64_t offset);
+  // The chunk that holds this offset of the range.
+  absl::StatusOr<v1::ChunkInfo> ChunkAt(uint64_t offset) { return pages_.Holding(begin_ + offset); }
+
+ private:
+  // From this offset of the range to the end of its chunk, of the range, or of `bytes_max`.
+  absl::StatusOr<Piece> PieceAt(uint64_t offset, uint64_t bytes_max);
+
+  const v1::GetObjectResponse object_;
+  const uint64_t begin_;
+  const uint64_t end_;
+  Cancellation stop_;
+  const Cancellation::Hook hook_;
+  ChunkPages pages_;
+  ChunkReader reader_;
 };
 
 }  // namespace ballast::client

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"
-#include "client/master/retry_scope.h"
+#include "client/master/retry_loop.h"
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
 

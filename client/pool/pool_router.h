@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/env/periodic_job.h"
-#include "common/routing/shared_ring.h"
+#include "common/routing/hash_ring.h"
 #include "common/rpc/peers/shardctl_client.h"
 
 namespace ballast::client {

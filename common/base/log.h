@@ -44,4 +44,7 @@ inline void LogError(absl::string_view event, std::initializer_list<LogField> fi
 // Lines below `level` are dropped. The default is kInfo.
 void SetLogLevel(LogLevel level);
 
+// Writes a line of level I, also when only warnings are wanted. It is for long work that an operator waits for.
+void LogProgress(absl::string_view event, std::initializer_list<LogField> fields);
+
 }  // namespace ballast

@@ -1,6 +1,6 @@
 ballast_library(common_cli
   SOURCES
-    command_line.cc config_file.cc descriptors.cc disk_arguments.cc flag_set.cc inherited_state.cc
+    command_line.cc descriptors.cc disk_arguments.cc flag_set.cc
     stop_signal.cc text_file.cc verb.cc
   DEPS common_base)
 target_compile_definitions(common_cli PRIVATE BALLAST_VERSION="${PROJECT_VERSION}")

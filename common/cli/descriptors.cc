@@ -4,10 +4,17 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
 
 namespace ballast {
 namespace {
@@ -49,6 +56,40 @@ int WriteAll(int fd, absl::string_view bytes) {
     }
   }
   return 0;
+}
+
+namespace {
+
+// http_proxy and https_proxy stay for `ballast import`; channels ignore them.
+bool IsForOtherPrograms(absl::string_view name, absl::string_view value) {
+  if (name == "GRPC_TRACE" || name == "GRPC_VERBOSITY") return false;  // they only log
+  // With /dev/null, packaging/launcher.c keeps the bundled OpenSSL from reading the machine's file.
+  if (name == "OPENSSL_CONF") return value != "/dev/null";
+  return absl::StartsWithIgnoreCase(name, "GRPC_");
+}
+
+}  // namespace
+
+void ResetInheritedState() {
+  std::vector<std::string> names;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const absl::string_view text = *entry;
+    names.emplace_back(text.substr(0, text.find('=')));
+  }
+  for (const std::string& name : names) {
+    const char* const value = std::getenv(name.c_str());
+    if (value != nullptr && IsForOtherPrograms(name, value)) ::unsetenv(name.c_str());
+  }
+  ::umask(::umask(0) & (S_IRWXG | S_IRWXO));
+  (void)std::signal(SIGCHLD, SIG_DFL);  // if ignored, the exit status of a child is lost
+  (void)std::signal(SIGXFSZ, SIG_IGN);  // the write fails with EFBIG instead
+}
+
+void AllowLargeFiles() {
+  rlimit limit = {};
+  if (::getrlimit(RLIMIT_FSIZE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  ::setrlimit(RLIMIT_FSIZE, &limit);
 }
 
 }  // namespace ballast

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -129,6 +130,14 @@ inline void RunAndWait(Executor& executor, Task task) {
     done.Notify();
   });
   done.WaitForNotification();
+}
+
+// Destroys an Executor or a ThreadPool, which waits for its running tasks. Unlike with reset(),
+// `executor` stays set until then, so those tasks can still post through it.
+template <typename T>
+void StopExecutor(std::unique_ptr<T>& executor) {
+  executor.get_deleter()(executor.get());
+  std::ignore = executor.release();
 }
 
 }  // namespace ballast

@@ -1,6 +1,6 @@
 ballast_library(common_metrics
   SOURCES
-    job_metrics.cc process_metrics.cc samples.cc source.cc
+    samples.cc source.cc
   DEPS common_env PkgConfig::PROMETHEUS)
 ballast_library(common_metrics_log SOURCES log_metrics.cc DEPS common_metrics common_raft_folder common_raft_interface)
 

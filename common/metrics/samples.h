@@ -85,4 +85,12 @@ class Sampler {
 // kCollectTimeout (source.h), so it must not run on an executor that has a Source.
 std::string RenderText();
 
+// `certificate` says which one it is: "node" or "s3".
+inline void AddCertificateExpiry(Samples& samples, const std::string& certificate,
+                                 absl::Time expires) {
+  samples.Gauge("ballast_certificate_expiry_timestamp_seconds",
+                "When the certificate in use expires, in Unix time.", absl::ToUnixSeconds(expires),
+                {{"certificate", certificate}});
+}
+
 }  // namespace ballast::metrics

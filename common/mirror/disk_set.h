@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "common/base/disk_timeout.h"
+#include "common/base/delay_estimator.h"
 #include "common/base/rng.h"
 #include "common/env/executor.h"
 #include "common/mirror/record.h"

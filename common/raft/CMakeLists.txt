@@ -18,7 +18,7 @@ ballast_library(common_raft_driver
     membership_rules.cc
     log/election_pace.cc log/raft_log.cc log/raft_log_entry.cc log/raft_log_members.cc log/raft_log_open.cc
     log/raft_log_snapshot.cc log/raft_log_step.cc log/raft_message.cc
-    storage/format_marker.cc storage/snapshot_store.cc storage/stored_log.cc storage/voter_entry.cc
+    storage/snapshot_store.cc storage/stored_log.cc storage/voter_entry.cc
     storage/wal.cc
   ALONE
     storage/wal_format.cc

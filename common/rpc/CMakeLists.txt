@@ -8,11 +8,11 @@ ballast_library(common_retry
 if(BALLAST_GRPC)
   ballast_library(common_rpc
     SOURCES
-      channel_pool.cc grpc_log.cc grpc_process.cc status_bridge.cc unary_call.cc
+      channel_pool.cc grpc_process.cc status_bridge.cc unary_call.cc
       bulk/buffer_pool.cc bulk/bulk_channel.cc bulk/bulk_dialer.cc bulk/bulk_frame.cc bulk/bulk_listener.cc
       bulk/raw_block_codec.cc
       peers/address_lookups.cc peers/dialing.cc peers/health_check.cc peers/peer_watch.cc peers/shardctl_client.cc
-      peers/shardctl_watcher.cc peers/shared_channel.cc
+      peers/shardctl_watcher.cc
       server/direct_call.cc server/grpc_server.cc server/own_address.cc server/port_listener.cc
       trust/call_gate.cc trust/process_security.cc trust/rpc_roles.cc trust/trust_agent.cc
     DEPS common_env common_retry common_security common_types ballast_grpc gRPC::grpc++)

@@ -4,13 +4,12 @@
 #include <grpcpp/create_channel.h>
 
 #include "absl/strings/str_cat.h"
-#include "common/rpc/deadline.h"
-#include "common/rpc/grpc_log.h"
 #include "common/rpc/grpc_process.h"
 #include "common/rpc/peers/address_lookups.h"
 #include "common/rpc/peers/dialing.h"
 #include "common/rpc/rpc_limits.h"
 #include "common/rpc/server/grpc_server.h"
+#include "common/rpc/trust/process_security.h"
 #include "common/types/feature_level.h"
 #include "common/types/limits.h"
 
@@ -119,6 +118,28 @@ void PrepareContext(grpc::ClientContext& context, absl::string_view cluster_id,
   if (timeout < absl::InfiniteDuration()) {
     context.set_deadline(GrpcDeadline(timeout));
   }
+}
+
+std::shared_ptr<grpc::Channel> SharedChannel(const std::string& address) {
+  struct Known {
+    std::weak_ptr<grpc::Channel> channel;
+    SteadyTime dialed;
+  };
+  struct Channels {
+    absl::Mutex mu;
+    std::map<std::pair<uint64_t, std::string>, Known> by_generation ABSL_GUARDED_BY(mu);
+  };
+  static auto* const kAll = new Channels;
+  absl::MutexLock lock(&kAll->mu);
+  std::erase_if(kAll->by_generation,
+                [](const auto& entry) { return entry.second.channel.expired(); });
+  Known& known = kAll->by_generation[{DialGeneration(), address}];
+  std::shared_ptr<grpc::Channel> channel = known.channel.lock();
+  if (channel == nullptr || NeedsNewLookup(*channel, address, known.dialed)) {
+    channel = MakeChannel(address);
+    known = {channel, RealClock().SteadyNow()};
+  }
+  return channel;
 }
 
 }  // namespace ballast

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <grpc/support/time.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/support/channel_arguments.h>
@@ -101,5 +102,29 @@ void ConnectNow(grpc::Channel& channel);
 // Sets what every call carries: the cluster id and, unless infinite, a deadline.
 void PrepareContext(grpc::ClientContext& context, absl::string_view cluster_id,
                     absl::Duration timeout);
+
+// Like MakeChannel, but all callers in the process get the same channel for as long as one of them
+// keeps it and it needs no new lookup. For small messages: a node has about ten clients of the shard
+// controllers. Thread-safe.
+std::shared_ptr<grpc::Channel> SharedChannel(const std::string& address);
+
+// Deadlines as gRPC takes them, by the steady clock: one made from the wall clock is wrong if that
+// is set before the call has begun.
+
+// So long from now. For ClientContext::set_deadline, Server::Shutdown, CompletionQueue::AsyncNext.
+inline gpr_timespec GrpcDeadline(absl::Duration timeout) {
+  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                      gpr_time_from_nanos(absl::ToInt64Nanoseconds(timeout), GPR_TIMESPAN));
+}
+
+// What is left until then; infinite for no deadline.
+inline absl::Duration TimeLeft(gpr_timespec deadline) {
+  if (gpr_time_cmp(deadline, gpr_inf_future(deadline.clock_type)) == 0) {
+    return absl::InfiniteDuration();
+  }
+  const gpr_timespec left = gpr_time_sub(gpr_convert_clock_type(deadline, GPR_CLOCK_MONOTONIC),
+                                         gpr_now(GPR_CLOCK_MONOTONIC));
+  return absl::Seconds(left.tv_sec) + absl::Nanoseconds(left.tv_nsec);
+}
 
 }  // namespace ballast

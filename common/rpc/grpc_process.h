@@ -11,4 +11,8 @@ namespace ballast {
 // gRPC's timers by a second at most, and a process that was idle answers at once.
 void PrepareGrpcProcess();
 
+// From the first call on, what gRPC itself logs (taken ports, refused connections) goes to our log
+// at level debug: callers learn the same from a status, in one line. Thread-safe.
+void CaptureGrpcLog();
+
 }  // namespace ballast

@@ -100,4 +100,9 @@ void AcceptCertificatesFromWrongClocks();
 // Thread-safe; replaces the previous set.
 void AcceptExpiredNodesExcept(std::set<std::string> revoked);
 
+// A host by which clients accept the first certificate of a PEM file: the IP address `ip` if the
+// certificate covers it, or else its first DNS name without a wildcard. Also `ip` if there is no
+// such name, or the file is unreadable.
+std::string HostOfCertificate(const std::string& path, const std::string& ip);
+
 }  // namespace ballast::security

@@ -76,4 +76,14 @@ class ChunkHandle {
   uint64_t value_ = 0;
 };
 
+// A view is a second handle of a chunk, under which nothing is stored. Any chunk server serves the chunk's
+// content under it, and decodes and decompresses as needed.
+
+// The sequences of stored chunks are below this.
+inline constexpr uint64_t kViewBit = uint64_t{1} << (ChunkHandle::kSequenceBits - 1);
+
+constexpr ChunkHandle ViewOf(ChunkHandle chunk) { return ChunkHandle(chunk.value() | kViewBit); }
+constexpr ChunkHandle StoredOf(ChunkHandle view) { return ChunkHandle(view.value() & ~kViewBit); }
+constexpr bool IsView(ChunkHandle handle) { return (handle.value() & kViewBit) != 0; }
+
 }  // namespace ballast

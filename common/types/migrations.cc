@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <iterator>
 
-#include "common/base/log_progress.h"
+#include "common/base/log.h"
 
 namespace ballast {
 namespace {

@@ -7,7 +7,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/stop_executor.h"
+#include "common/env/executor.h"
 #include "common/types/error.h"
 #include "gateway/remote/cluster_views.h"
 

@@ -40,8 +40,8 @@
 #include "services/master/metadata/group_image.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/shard/image_records.h"
-#include "services/master/metadata/shard/restore_sessions.h"
 #include "services/master/metadata/shard/shard.h"
+#include "services/master/metadata/shard/shard_rebase.h"
 #include "services/shardctl/core/group_layout.h"
 
 namespace ballast::backup {

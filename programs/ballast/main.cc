@@ -8,7 +8,6 @@
 
 #include "client/public/cancellation.h"
 #include "common/cli/descriptors.h"
-#include "common/cli/inherited_state.h"
 #include "programs/ballast/buckets/verbs.h"
 #include "programs/ballast/cli_options.h"
 #include "programs/ballast/commands.h"

@@ -18,7 +18,6 @@
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/cli/descriptors.h"
-#include "common/cli/inherited_state.h"
 #include "common/cli/server_flags.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/cluster/shard_config.h"

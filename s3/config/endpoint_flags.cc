@@ -11,7 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "common/base/ip_network.h"
 #include "common/base/status_macros.h"
-#include "common/security/certificate_host.h"
+#include "common/security/certificates.h"
 #include "common/types/error.h"
 
 namespace ballast::s3 {

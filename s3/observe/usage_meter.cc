@@ -13,7 +13,7 @@
 #include "catalog/policy/evaluator.h"
 #include "catalog/records/job_reports.h"
 #include "client/client.h"
-#include "client/master/retry_scope.h"
+#include "client/master/retry_loop.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"

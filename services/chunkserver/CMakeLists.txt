@@ -2,7 +2,7 @@
 ballast_library(chunkserver_core
   SOURCES
     core/bandwidth_limiter.cc core/chunk_index.cc core/command_queue.cc core/compaction_plan.cc
-    core/container_format.cc core/disk_health.cc core/report_builder.cc core/seek_budget.cc core/source_plan.cc
+    core/container_format.cc core/disk_health.cc core/report_builder.cc core/source_plan.cc
   ALONE
     core/fence_table.cc core/scrub_schedule.cc
   DEPS common_types common_routing)
@@ -20,8 +20,8 @@ ballast_library(chunkserver_control
   SOURCES
     control/command_runner.cc control/compactor.cc control/disk_watch.cc control/heartbeater.cc
     control/neighbors.cc control/scrubber.cc
-    control/copies/chunk_copier.cc control/copies/content_reader.cc control/copies/copy_batcher.cc
-    control/copies/copy_order.cc control/copies/stripe_assembler.cc
+    control/copies/chunk_copier.cc control/copies/content_reader.cc
+    control/copies/stripe_assembler.cc
   ALONE
     control/copies/traffic_control.cc
   DEPS chunkserver_store common_retry)
@@ -30,11 +30,11 @@ if(BALLAST_GRPC)
   # Many chunk servers behind one endpoint, without heartbeats: for those who speak for them.
   ballast_library(chunkserver_server
     SOURCES
-      disk_metrics.cc hosted_servers.cc options.cc store_directory.cc
+      hosted_servers.cc options.cc store_directory.cc
       control/grpc_master_streams.cc
       control/copies/grpc_chunk_sources.cc
-      rpc/assembled_read.cc rpc/bulk_request.cc rpc/chunk_data_service.cc rpc/data_context.cc rpc/local_service.cc
-      rpc/read_stream.cc rpc/request_memory.cc rpc/write_stream.cc
+      rpc/bulk_request.cc rpc/chunk_data_service.cc rpc/data_context.cc rpc/local_service.cc
+      rpc/read_stream.cc rpc/write_stream.cc
     ALONE
       server.cc
     DEPS chunkserver_control common_rpc common_cli common_metrics common_routing)

@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/rng.h"
-#include "services/master/fleet/copyset_placement.h"
 #include "services/master/fleet/fleet.h"
+#include "services/master/fleet/placement.h"
 #include "services/master/maintenance/balance/rebalance_episode.h"
 #include "services/master/maintenance/repair/repair_planner.h"
 

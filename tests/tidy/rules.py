@@ -29,7 +29,7 @@ BANNED = [
     ("a clock behind common/env/clock.h's back", "steady_clock clock_gettime",
      r"\bsteady_clock\s*::\s*now\b|\bclock_gettime\b",
      r"common/env/(clock\.cc|semaphore\.h)$|bench/|tests/.*/grpc_timers_test\.cc$"),
-    ("absl::Now(); deadlines are made by common/rpc/deadline.h", "absl::Now", r"\babsl::Now\s*\(",
+    ("absl::Now(); deadlines are made by GrpcDeadline", "absl::Now", r"\babsl::Now\s*\(",
      r"common/env/clock\.cc$|bench/|tests/"),
     ("a wait that ends by the wall clock; use common/env/steady_condition.h",
      "WithTimeout WithDeadline GPR_ Chrono system_clock wait_for wait_until",

@@ -23,7 +23,6 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/rng.h"
 #include "common/base/status_macros.h"
-#include "common/env/files/held_files.h"
 
 namespace ballast {
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -158,5 +159,9 @@ std::string ParentPath(absl::string_view path);
 
 // The machine's file system; lives for ever.
 FileSystem& PosixFileSystem();
+
+// Set while a backup program copies the files of this process (programs/ballastd/hold/holding_file_system.h).
+// Removing a file then frees no space, and a file may have a second name that needs its content.
+inline std::atomic<bool> files_are_held{false};
 
 }  // namespace ballast

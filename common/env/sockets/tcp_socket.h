@@ -2,8 +2,10 @@
 #pragma once
 
 #include <sys/socket.h>
+#include <sys/types.h>
 
 #include <cstdint>
+#include <istream>
 #include <optional>
 #include <string>
 #include <vector>
@@ -61,5 +63,14 @@ void NoteQueueDelay(absl::Duration delay);
 
 // A delay of at least 100 ms was noted within the last second.
 bool IsProcessCongested();
+
+// The user who owns the other end of an accepted TCP connection. Empty if that end is not in this
+// network namespace, or if either end is no longer open.
+std::optional<uid_t> PeerUserOf(int socket);
+
+// The owner of the open, established socket from `local` to `remote` in a table that has the format
+// of /proc/net/tcp or /proc/net/tcp6.
+std::optional<uid_t> FindSocketOwner(std::istream& table, const TcpEndpoint& local,
+                                     const TcpEndpoint& remote);
 
 }  // namespace ballast

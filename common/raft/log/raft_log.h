@@ -27,7 +27,6 @@
 #include "common/raft/membership_rules.h"
 #include "common/raft/replicated_log.h"
 #include "common/raft/state_machine.h"
-#include "common/raft/storage/directory_succession.h"
 #include "common/raft/storage/log_cache.h"
 #include "common/raft/storage/raft_disk.h"
 #include "common/raft/storage/voter_entry.h"
@@ -223,7 +222,7 @@ struct RaftLogOptions {
   bool raises_feature_level = true;  // beyond kFeatureLevelBase; false: for offline tools
   // Converts the member's directory once the log is found intact, before it is written to. May be null.
   std::function<absl::Status(FileSystem&)> migrate_directory;
-  std::function<absl::Status(FileSystem&)> mark_membership_format;  // format_marker.h; may be null
+  std::function<absl::Status(FileSystem&)> mark_membership_format;  // for FormatMarker; may be null
   store::TableRepairer repair_table;  // null: the disk has no other copies
   // The recurring scheduling delay of this process. May be null.
   std::function<absl::Duration()> process_delay;

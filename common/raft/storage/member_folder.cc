@@ -14,7 +14,6 @@
 #include "common/base/crc.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
-#include "common/env/files/closed_marker.h"
 #include "common/env/files/private_files.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"

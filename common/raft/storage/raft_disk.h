@@ -11,15 +11,62 @@
 #include <utility>
 #include <vector>
 
+#include "absl/algorithm/container.h"
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/files/disk_reserve.h"
-#include "common/raft/storage/format_marker.h"
+#include "common/raft/membership.h"
 #include "common/raft/storage/snapshot_store.h"
 #include "common/raft/storage/voter_entry.h"
 #include "common/raft/storage/wal.h"
+#include "common/raft/storage/wal_format.h"
 
 namespace ballast {
+
+// Gives a member's directory kMemberFormatMembership just before a membership record reaches its log
+// or a snapshot.
+//
+// Thread-safe and blocking: the log's and the snapshots' executors both wait for the one write.
+// After a failure the caller must not store the record; the next call tries again.
+class FormatMarker {
+ public:
+  // `mark` is durable on return. Null: there is nothing to mark.
+  explicit FormatMarker(std::function<absl::Status()> mark) : mark_(std::move(mark)) {}
+
+  absl::Status BeforeWriting(const std::vector<WalRecord>& records) {
+    for (const WalRecord& record : records) {
+      if (const auto* batch = std::get_if<WalEntries>(&record)) {
+        uint64_t index = batch->first;
+        for (const LogEntry& entry : batch->entries) {
+          if (entry.type == EntryType::kChange && index > kFormattedVersion) return Mark();
+          ++index;
+        }
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status BeforeCommitting(const std::vector<SnapshotFile>& files) {
+    const auto is_members = [](const SnapshotFile& file) { return file.name == kMembersImageName; };
+    return absl::c_any_of(files, is_members) ? Mark() : absl::OkStatus();
+  }
+
+ private:
+  absl::Status Mark() {
+    absl::MutexLock lock(&mu_);
+    if (mark_) {
+      RETURN_IF_ERROR(mark_());
+      mark_ = nullptr;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Mutex mu_;
+  std::function<absl::Status()> mark_ ABSL_GUARDED_BY(mu_);  // null once it has succeeded
+};
 
 // What a log's disk has. The reserve is room for the next snapshot and for some log.
 struct DiskRoom {

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "common/rpc/bulk/bulk_limits.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/grpc_process.h"
 #include "common/rpc/peers/dialing.h"

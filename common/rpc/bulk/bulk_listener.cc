@@ -13,7 +13,6 @@
 #include "common/env/sockets/socket_stream.h"
 #include "common/env/sockets/tcp_socket.h"
 #include "common/rpc/bulk/bulk_frame.h"
-#include "common/rpc/bulk/bulk_limits.h"
 #include "common/rpc/rpc_limits.h"
 #include "common/security/tls_stream.h"
 

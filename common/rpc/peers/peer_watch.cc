@@ -20,7 +20,6 @@
 #include "common/base/delay_estimator.h"
 #include "common/env/clock.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/deadline.h"
 #include "common/rpc/peers/patience.h"
 #include "common/rpc/server/grpc_server.h"
 

@@ -17,7 +17,6 @@
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/peers/controller_route.h"
 #include "common/rpc/peers/patience.h"
-#include "common/rpc/peers/shared_channel.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/trust/process_security.h"
 #include "common/rpc/unary_call.h"

@@ -15,7 +15,6 @@
 #include "common/rpc/peers/controller_route.h"
 #include "common/rpc/peers/patience.h"
 #include "common/rpc/peers/peer_watch.h"
-#include "common/rpc/peers/shared_channel.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"

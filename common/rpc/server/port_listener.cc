@@ -19,7 +19,6 @@
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
-#include "common/env/sockets/peer_user.h"
 #include "common/env/sockets/tcp_socket.h"
 #include "common/rpc/bulk/bulk_frame.h"
 #include "common/types/cluster/nodes.h"

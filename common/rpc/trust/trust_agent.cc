@@ -10,7 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/files/closed_marker.h"
+#include "common/env/files/private_files.h"
 #include "common/rpc/peers/controller_route.h"
 #include "common/rpc/peers/dialing.h"
 #include "common/rpc/peers/shardctl_client.h"

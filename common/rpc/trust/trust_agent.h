@@ -50,7 +50,7 @@ class TrustAgent {
   static absl::StatusOr<std::unique_ptr<TrustAgent>> Open(FileSystem& fs,
                                                           std::vector<std::string> directories);
   // For a separate program with the data directory `folder`, which stays open unless it is marked
-  // (closed_marker.h). `credentials`, if not empty, is the directory to use, and must hold a certificate.
+  // (kClosedMarker). `credentials`, if not empty, is the directory to use, and must hold a certificate.
   static absl::StatusOr<std::unique_ptr<TrustAgent>> OpenForServer(FileSystem& fs,
                                                                    const std::string& folder,
                                                                    const std::string& credentials);

@@ -8,8 +8,8 @@
 #include "absl/strings/match.h"
 #include "common/base/crc.h"
 #include "common/base/reed_solomon.h"
-#include "common/types/chunks/view_handle.h"
 #include "common/types/error.h"
+#include "common/types/ids.h"
 
 namespace ballast {
 namespace {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
 #include "protos/shardctl_service.pb.h"
@@ -94,5 +95,10 @@ class ShardSet {
 
   std::string bytes_;
 };
+
+// The name of a shard's image in snapshots and backups.
+inline std::string ImageNameOfShard(ShardId id) {
+  return absl::StrFormat("shard-%05u", id.value());
+}
 
 }  // namespace ballast

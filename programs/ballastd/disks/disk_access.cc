@@ -20,8 +20,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/printable.h"
-#include "common/env/files/closed_marker.h"
 #include "common/env/files/file_system.h"
+#include "common/env/files/private_files.h"
 #include "common/raft/storage/member_folder.h"
 
 namespace ballast::standalone {

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
-#include "common/env/files/held_files.h"
+#include "common/env/files/file_system.h"
 #include "programs/ballastd/hold/hold_files.h"
 #include "services/chunkserver/core/container_format.h"
 

@@ -20,7 +20,6 @@
 #include "client/public/client.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
-#include "common/base/log_progress.h"
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/clock.h"

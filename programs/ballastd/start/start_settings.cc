@@ -18,7 +18,7 @@
 #include "client/health/protection.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/files/closed_marker.h"
+#include "common/env/files/private_files.h"
 #include "common/raft/storage/member_folder.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/types/cluster/nodes.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/base/log.h"
-#include "common/env/files/held_files.h"
+#include "common/env/files/file_system.h"
 
 namespace ballast::chunkserver {
 

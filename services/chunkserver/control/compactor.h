@@ -9,7 +9,7 @@
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "services/chunkserver/control/post_gate.h"
-#include "services/chunkserver/core/seek_budget.h"
+#include "services/chunkserver/core/bandwidth_limiter.h"
 #include "services/chunkserver/store/compaction.h"
 
 namespace ballast::chunkserver {

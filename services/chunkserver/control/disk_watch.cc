@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/base/log.h"
-#include "services/chunkserver/core/seek_budget.h"
+#include "services/chunkserver/core/bandwidth_limiter.h"
 #include "services/chunkserver/store/container_file.h"
 #include "services/chunkserver/store/recovery.h"
 

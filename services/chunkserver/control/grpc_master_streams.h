@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "services/chunkserver/control/master_stream.h"
+#include "services/chunkserver/control/heartbeater.h"
 
 namespace ballast::chunkserver {
 

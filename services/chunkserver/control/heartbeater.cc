@@ -9,7 +9,7 @@
 #include "common/base/printable.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "services/chunkserver/store/store_counters.h"
+#include "services/chunkserver/store/chunk_store.h"
 
 namespace ballast::chunkserver {
 namespace {

@@ -14,8 +14,8 @@
 #include "common/env/executor.h"
 #include "services/chunkserver/control/copies/traffic_control.h"
 #include "services/chunkserver/control/post_gate.h"
+#include "services/chunkserver/core/bandwidth_limiter.h"
 #include "services/chunkserver/core/scrub_schedule.h"
-#include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/chunk_verification.h"
 

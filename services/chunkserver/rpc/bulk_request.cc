@@ -15,7 +15,7 @@
 #include "common/types/chunks/blocks.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "services/chunkserver/rpc/assembled_read.h"
+#include "services/chunkserver/rpc/read_stream.h"
 
 namespace ballast::chunkserver {
 namespace {

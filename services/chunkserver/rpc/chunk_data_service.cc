@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/bulk/raw_block_codec.h"
-#include "common/rpc/deadline.h"
+#include "common/rpc/channel_pool.h"
 #include "common/rpc/server/grpc_server.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/cluster/shard_config.h"

@@ -14,7 +14,6 @@
 #include "common/types/error.h"
 #include "services/chunkserver/store/chunk_verification.h"
 #include "services/chunkserver/store/container_set.h"
-#include "services/chunkserver/store/store_counters.h"
 #include "services/chunkserver/store/stored_index.h"
 
 namespace ballast::chunkserver {

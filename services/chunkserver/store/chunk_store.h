@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <bitset>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -19,18 +21,18 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/types/span.h"
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"
 #include "common/types/ids.h"
+#include "common/types/limits.h"
 #include "services/chunkserver/core/chunk_index.h"
 #include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/core/report_builder.h"
 #include "services/chunkserver/store/chunk_writer.h"
 #include "services/chunkserver/store/file_commits.h"
-#include "services/chunkserver/store/store_counters.h"
-#include "services/chunkserver/store/unread_writes.h"
 
 namespace ballast::chunkserver {
 
@@ -38,6 +40,59 @@ class ChangeMarkers;
 class ContainerSet;
 class StoredIndex;
 struct ContainerContents;
+
+// Decides which new chunks stay in the page cache. They do while reads keep up with writes. A long
+// upload that nobody reads, such as a backup, then reuses its own pages and evicts nothing.
+//
+// Thread-safe.
+class UnreadWrites {
+ public:
+  explicit UnreadWrites(uint64_t bytes_max) : bytes_max_(bytes_max) {}
+
+  bool any() const { return bytes_ > 0; }
+
+  // Counts a new chunk, if it is to stay in the cache. Small ones do, because bundling reads them soon.
+  bool Admit(uint64_t length_bytes) {
+    if (length_bytes < kCodedChunkBytesMin) return true;
+    for (uint64_t before = bytes_; before < bytes_max_;) {
+      if (bytes_.compare_exchange_weak(before, before + length_bytes)) return true;
+    }
+    return false;
+  }
+
+  // Of a chunk with this length, wholly or in part.
+  void OnRead(uint64_t length_bytes) {
+    if (length_bytes < kCodedChunkBytesMin) return;
+    uint64_t before = bytes_;
+    while (!bytes_.compare_exchange_weak(before, before - std::min(before, length_bytes))) {
+    }
+  }
+
+ private:
+  const uint64_t bytes_max_;
+  std::atomic<uint64_t> bytes_ = 0;
+};
+
+// Events since a ChunkStore was created.
+struct StoreCounters {
+  uint64_t reads = 0;   // calls of CountRead
+  uint64_t writes = 0;  // chunks
+  uint64_t written_bytes = 0;
+  uint64_t write_errors = 0;
+  // Chunks that became corrupt, because they were unreadable or had wrong bytes.
+  uint64_t read_errors = 0;
+  uint64_t checksum_errors = 0;
+  uint64_t packed_deletes = 0;
+  uint64_t packed_deleted_bytes = 0;  // of their records
+
+  uint64_t requests() const { return reads + writes; }
+};
+
+// Chunks leave this many inodes for the metadata and for the files that a start or a delete replaces.
+inline constexpr uint64_t kInodesLeftFree = 64;
+inline constexpr char kOutOfInodesText[] = "the file system is out of inodes (see df -i)";
+
+inline bool IsOutOfInodes(const SpaceInfo& space) { return space.free_files < kInodesLeftFree; }
 
 // Names inside a chunk server's folder.
 class StoreLayout {
@@ -532,5 +587,14 @@ class ChunkStore {
   OpenList open_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<ChunkHandle, OpenList::iterator> open_by_handle_ ABSL_GUARDED_BY(mu_);
 };
+
+// The file `damaged` of a chunk server's folder: which chunks were found damaged, so that a
+// restart, which reads headers only, does not take them for whole.
+
+inline constexpr size_t kDamagedListMax = 4096;  // of more, those with the lowest handles
+
+std::string EncodeDamagedList(const std::vector<ChunkHandle>& chunks);
+// Ascending. DATA_LOSS if it is damaged. Any input is safe.
+absl::StatusOr<std::vector<ChunkHandle>> DecodeDamagedList(absl::string_view content);
 
 }  // namespace ballast::chunkserver

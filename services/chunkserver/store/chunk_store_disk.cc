@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/chunkserver/store/chunk_store_disk.h"
-
 #include <algorithm>
 #include <atomic>
 #include <cstdint>

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/status_macros.h"
-#include "common/env/files/held_files.h"
+#include "common/env/files/file_system.h"
 #include "common/types/chunks/blocks.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_set.h"

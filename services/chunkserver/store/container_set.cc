@@ -8,7 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/files/held_files.h"
+#include "common/env/files/file_system.h"
 #include "services/chunkserver/store/server_identity.h"
 
 namespace ballast::chunkserver {

@@ -15,7 +15,7 @@
 #include "common/base/crc.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
-#include "common/env/files/closed_marker.h"
+#include "common/env/files/private_files.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/stored_index.h"

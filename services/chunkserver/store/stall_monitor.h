@@ -7,7 +7,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "common/base/disk_timeout.h"
+#include "common/base/delay_estimator.h"
 #include "common/env/files/file_system.h"
 
 namespace ballast::chunkserver {

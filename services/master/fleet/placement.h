@@ -13,7 +13,9 @@
 #include "common/base/rng.h"
 #include "common/types/cluster/class_map.h"
 #include "common/types/ids.h"
+#include "services/master/fleet/copysets.h"
 #include "services/master/fleet/liveness.h"
+#include "services/master/metadata/chunks/chunk_record.h"
 
 namespace ballast::master {
 
@@ -107,5 +109,42 @@ ReadRank RankReplica(LivenessState server, bool list_known, uint8_t flags);
 // Orders replicas of equal rank: the same server first for the same chunk, from every client, so
 // that one server caches it; different ones for different chunks.
 uint64_t ReadPreference(ChunkHandle handle, ServerIndex server);
+
+struct StripesToPlace {
+  uint32_t stripe_count = 0;
+  uint32_t fragments = 0;
+  uint32_t per_domain = 0;  // the most fragments of a stripe in one domain
+  uint64_t fragment_bytes = 0;
+};
+
+// Chooses a different server for each fragment of new stripes, in random order. Servers to avoid are
+// never used. Returns fewer stripes than requested if no more fit; there are no partial ones.
+//
+// A server's chance of being in a stripe is proportional to its free space, as far as the limits for
+// servers and domains allow. So disks of different sizes become full at the same time, even if a
+// stripe covers almost all of them. Pure but for `rng`; O(candidates) for each stripe.
+Chains PlaceStripes(absl::Span<const PlacementCandidate> candidates, const StripesToPlace& request,
+                    Rng& rng);
+
+// A different server for each piece of one bundle, members first, within the request's limit for a domain and
+// if possible within a copyset. Empty if there is no such placement.
+//
+// `holders[i]` have a replica of member i. It stays on one of them where that can be arranged, which needs no free
+// space. `sets` may be null. Pure but for `rng`.
+std::vector<ServerIndex> PlaceBundle(const Copysets* sets,
+                                     absl::Span<const PlacementCandidate> candidates,
+                                     absl::Span<const ServerList> holders,
+                                     const StripesToPlace& request, Rng& rng);
+
+// PlaceChunks and PlaceStripes with each chunk in one copyset, which is drawn in proportion to its free
+// space. The sets are ignored if they are null, or would cost a chunk, a replica or a zone.
+
+absl::StatusOr<Chains> PlaceChunksIn(const Copysets* sets,
+                                     absl::Span<const PlacementCandidate> candidates,
+                                     const ServerCensus& census, const ChunksToPlace& request,
+                                     Rng& rng);
+
+Chains PlaceStripesIn(const Copysets* sets, absl::Span<const PlacementCandidate> candidates,
+                      const StripesToPlace& request, Rng& rng);
 
 }  // namespace ballast::master

@@ -18,7 +18,7 @@
 #include "protos/shardctl_service.pb.h"
 #include "services/master/fleet/fleet.h"
 #include "services/master/metadata/objects/draft_table.h"
-#include "services/master/metadata/objects/replica_source.h"
+#include "services/master/metadata/objects/object_record.h"
 #include "services/master/metadata/shard/shard.h"
 
 namespace ballast::master {

@@ -36,7 +36,6 @@
 #include "services/master/leader/repair/rebalance_loop.h"
 #include "services/master/leader/repair/repair_loop.h"
 #include "services/master/leader/shard_migration.h"
-#include "services/master/leader/shard_peers.h"
 #include "services/master/maintenance/location_planner.h"
 #include "services/master/metadata/machine_catalog.h"
 #include "services/master/metadata/master_machine.h"

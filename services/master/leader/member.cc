@@ -9,9 +9,9 @@
 #include "common/base/crc.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/types/chunks/view_handle.h"
 #include "common/types/error.h"
-#include "services/master/leader/objects/chunk_locations.h"
+#include "common/types/ids.h"
+#include "services/master/leader/objects/object_reads.h"
 
 namespace ballast::master {
 namespace {

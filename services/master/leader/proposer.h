@@ -8,13 +8,30 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "absl/types/span.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/raft/replicated_log.h"
-#include "services/master/leader/proposed_results.h"
 #include "services/master/metadata/master_machine.h"
+#include "services/master/metadata/results.h"
 
 namespace ballast::master {
+
+// The failure of the log, or else the command's own.
+inline absl::Status StatusOfProposal(const absl::StatusOr<mlog::Result>& result) {
+  return result.ok() ? ToStatus(*result) : result.status();
+}
+
+inline bool WasExecuted(const absl::StatusOr<mlog::Result>& result) {
+  return result.ok() && result->code() == 0;
+}
+
+// OK if all were applied, whatever their results.
+inline absl::Status FirstLogFailure(absl::Span<const absl::StatusOr<mlog::Result>> results) {
+  absl::Status status;
+  for (const absl::StatusOr<mlog::Result>& result : results) status.Update(result.status());
+  return status;
+}
 
 // Turns commands into log entries. Commands proposed in one turn of the executor, and in the turns
 // already queued behind it, share an entry; every entry is stamped with group time.

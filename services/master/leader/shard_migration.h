@@ -18,12 +18,32 @@
 #include "common/types/ids.h"
 #include "protos/internal/migration_service.pb.h"
 #include "protos/master_service.pb.h"
-#include "services/master/leader/shard_peers.h"
+#include "protos/shardctl_service.pb.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
 
 class Leader;
+
+// Other groups and the shard controller, as whoever receives shards needs them. One try a call, at the
+// member that answered last or was named as the leader; the next call goes on to another one if it fails.
+//
+// Concurrency: called on the master's executor; `done` runs there, once, never inside the call.
+class ShardPeers {
+ public:
+  template <typename Response>
+  using Done = absl::AnyInvocable<void(absl::StatusOr<Response>)>;
+
+  virtual ~ShardPeers() = default;
+  virtual void FetchShard(GroupId from, const v1::FetchShardRequest& request,
+                          Done<v1::FetchShardResponse> done) = 0;
+  virtual void FetchCommands(GroupId from, const v1::FetchCommandsRequest& request,
+                             Done<v1::FetchCommandsResponse> done) = 0;
+  virtual void ReleaseShard(GroupId from, const v1::ReleaseShardRequest& request,
+                            Done<v1::ReleaseShardResponse> done) = 0;
+  virtual void FinishMigrations(const v1::FinishMigrationsRequest& request,
+                                Done<v1::FinishMigrationsResponse> done) = 0;
+};
 
 // Gives the shards that are leaving this group to those who fetch them: protos/internal/migration_service.proto
 // is the contract, docs/design/shard_migration.md the protocol.

@@ -5,7 +5,7 @@ ballast_library(master_maintenance
     balance/balance_goal.cc balance/copyset_planner.cc balance/evacuation.cc balance/rebalance_episode.cc
     balance/removal_check.cc
     erasure/bundle_finder.cc erasure/bundle_planner.cc erasure/conversion.cc erasure/stripe_search.cc
-    repair/copy_census.cc repair/copy_loads.cc repair/copy_scheduler.cc repair/copy_task.cc
-    repair/default_replicas_planner.cc repair/failing_chunks.cc repair/repair_planner.cc repair/repair_queue.cc
+    repair/copy_census.cc repair/copy_scheduler.cc repair/copy_task.cc
+    repair/default_replicas_planner.cc repair/repair_planner.cc repair/repair_queue.cc
     repair/trim_planner.cc
   DEPS master_fleet)

@@ -8,7 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "common/base/byte_units.h"
-#include "services/master/metadata/history/kept_windows.h"
+#include "services/master/metadata/history/deleted_entries.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {

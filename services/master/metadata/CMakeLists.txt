@@ -8,11 +8,11 @@ ballast_library(master_metadata
     database/auxiliary_table.cc database/database_salvage.cc database/object_database.cc
     database/stored_listing.cc
     events/event_calls.cc events/pending_keys.cc events/replication_calls.cc events/stored_events.cc
-    history/as_of_reads.cc history/clock_periods.cc history/deleted_entries.cc history/fork_reads.cc history/kept_windows.cc
+    history/as_of_reads.cc history/clock_periods.cc history/deleted_entries.cc
     objects/draft_table.cc objects/encryption_rules.cc objects/lost_entries.cc objects/object_list.cc
     objects/object_record.cc objects/object_table.cc objects/rule_table.cc objects/version_commands.cc
-    objects/version_reads.cc objects/version_table.cc
-    shard/image_records.cc shard/restore_sessions.cc shard/session_table.cc shard/shard.cc
+    objects/version_reads.cc
+    shard/image_records.cc shard/session_table.cc shard/shard.cc
     shard/shard_erasure.cc shard/shard_events.cc shard/shard_forks.cc
     shard/shard_history.cc shard/shard_image.cc
     shard/shard_import.cc shard/shard_moves.cc shard/shard_pieces.cc shard/shard_rebase.cc

@@ -12,12 +12,11 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
-#include "common/types/cluster/shard_image_name.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/group_image.h"
-#include "services/master/metadata/history/kept_windows.h"
-#include "services/master/metadata/master_machine_database.h"
+#include "services/master/metadata/history/deleted_entries.h"
 #include "services/master/metadata/objects/version_commands.h"
 
 namespace ballast::master {

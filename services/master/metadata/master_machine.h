@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/raft/state_machine.h"
+#include "common/types/command_schema.h"
 #include "common/types/ids.h"
 #include "services/master/metadata/objects/object_list.h"
 #include "services/master/metadata/shard/shard.h"
@@ -291,5 +292,8 @@ class MasterMachine : public StateMachine {
 
 // "shard-00042".
 std::string ShardImageName(ShardId id);
+
+// The schema of master_log::Entry, with the feature levels of new commands and fields.
+const CommandSchema& LogSchema();
 
 }  // namespace ballast::master

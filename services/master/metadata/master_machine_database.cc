@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/metadata/master_machine_database.h"
-
 #include <algorithm>
 #include <string>
 #include <utility>

@@ -7,7 +7,7 @@
 
 #include "common/env/executor.h"
 #include "common/types/cluster/shard_config.h"
-#include "services/master/leader/shard_peers.h"
+#include "services/master/leader/shard_migration.h"
 
 namespace ballast::master {
 

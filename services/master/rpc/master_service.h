@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "common/rpc/server/direct_call.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/ids.h"
+#include "common/types/rpc_method.h"
 #include "protos/master_service.grpc.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "services/master/leader/member.h"
@@ -20,7 +22,7 @@
 #include "services/master/leader/objects/target_reservations.h"
 #include "services/master/leader/proposer.h"
 #include "services/master/metadata/commands.h"
-#include "services/master/metadata/history/fork_reads.h"
+#include "services/master/metadata/history/as_of_reads.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -250,5 +252,9 @@ class MasterService final : public v1::Master::CallbackService {
   mutable absl::Mutex mu_;
   std::optional<v1::Settings> settings_ ABSL_GUARDED_BY(mu_);
 };
+
+// Begins a call of the service by its own process. Null: this is none of the methods that do small things
+// often, and goes by gRPC.
+std::shared_ptr<DirectCall> StartDirectCall(MasterService& service, const MethodCall& call);
 
 }  // namespace ballast::master

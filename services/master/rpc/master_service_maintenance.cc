@@ -10,10 +10,9 @@
 #include "services/master/leader/history/expiry_loop.h"
 #include "services/master/leader/objects/object_reads.h"
 #include "services/master/leader/old_copy.h"
-#include "services/master/leader/repair/chunk_owners.h"
 #include "services/master/leader/repair/copy_driver.h"
+#include "services/master/leader/repair/fsck.h"
 #include "services/master/metadata/requests.h"
-#include "services/master/rpc/damage_report.h"
 #include "services/master/rpc/master_service.h"
 #include "services/master/rpc/master_service_calls.h"
 

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/types/cluster/shard_config.h"
+#include "common/types/command_schema.h"
 #include "protos/errors.pb.h"
 #include "protos/internal/shardctl_log.pb.h"
 #include "protos/pool_service.pb.h"
@@ -95,5 +96,8 @@ absl::Status ValidateServer(const ServerFacts& facts);
 
 // OK for ACTIVE, DRAINING and REMOVED.
 absl::Status ValidateServerState(uint32_t state);
+
+// The schema of shardctl_log::Command, with the feature level of every command and field.
+const CommandSchema& LogSchema();
 
 }  // namespace ballast::shardctl

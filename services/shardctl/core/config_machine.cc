@@ -17,7 +17,6 @@
 #include "protos/internal/shardctl_log.pb.h"
 #include "services/shardctl/core/command.h"
 #include "services/shardctl/core/group_layout.h"
-#include "services/shardctl/core/log_schema.h"
 #include "services/shardctl/core/protections.h"
 #include "services/shardctl/core/rotation_rules.h"
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/chunkserver/rpc/request_memory.h"
 
 #include <map>
 
 #include "gtest/gtest.h"
+#include "services/chunkserver/rpc/data_context.h"
 
 namespace ballast::chunkserver {
 namespace {

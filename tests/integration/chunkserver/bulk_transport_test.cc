@@ -6,14 +6,14 @@
 #include <thread>
 
 #include "absl/synchronization/notification.h"
-#include "client/chunk/chunk_upload.h"
+#include "client/chunk/chunk_transport.h"
 #include "client/outcome.h"
 #include "common/base/status_macros.h"
 #include "common/env/sockets/socket_stream.h"
 #include "common/env/sockets/tcp_socket.h"
 #include "common/rpc/bulk/bulk_dialer.h"
 #include "common/rpc/bulk/bulk_frame.h"
-#include "common/rpc/bulk/bulk_limits.h"
+#include "common/rpc/rpc_limits.h"
 #include "common/security/tls_stream.h"
 #include "services/chunkserver/rpc/bulk_request.h"
 #include "tests/integration/chunkserver/data_fixture.h"

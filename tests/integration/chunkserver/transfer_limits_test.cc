@@ -8,7 +8,7 @@
 
 #include "client/chunk/network_transport.h"
 #include "common/env/clock.h"
-#include "services/chunkserver/rpc/request_memory.h"
+#include "services/chunkserver/rpc/data_context.h"
 
 namespace ballast {
 namespace {

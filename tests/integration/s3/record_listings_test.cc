@@ -10,7 +10,6 @@
 #include "catalog/records/decoded_records.h"
 #include "catalog/records/parallel_calls.h"
 #include "client/master/retry_loop.h"
-#include "client/master/retry_scope.h"
 #include "client/master/writer_scope.h"
 #include "tests/integration/s3/store_harness.h"
 

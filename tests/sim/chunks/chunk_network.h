@@ -13,7 +13,7 @@
 
 #include "absl/time/time.h"
 #include "common/env/executor.h"
-#include "services/chunkserver/control/master_stream.h"
+#include "services/chunkserver/control/heartbeater.h"
 #include "services/master/leader/member.h"
 #include "tests/support/sim_scheduler.h"
 

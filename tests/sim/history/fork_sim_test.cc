@@ -13,7 +13,6 @@
 #include "gtest/gtest.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/history/as_of_reads.h"
-#include "services/master/metadata/history/fork_reads.h"
 #include "services/master/metadata/objects/version_commands.h"
 #include "services/master/metadata/requests.h"
 #include "tests/sim/history/history_groups.h"

@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-#include "common/types/chunks/view_handle.h"
+#include "common/types/ids.h"
 #include "tests/support/log_lines.h"
 #include "tests/unit/client/stripe_fixture.h"
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/master/gathering_master_api.h"
 
 #include <atomic>
 #include <thread>
@@ -7,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
+#include "client/master/master_api.h"
 #include "common/types/error.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/client/fake_master.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/object/read_ahead.h"
 
+#include "client/object/chunk_pages.h"
 #include "tests/unit/client/stripe_fixture.h"
 
 namespace ballast::client {

@@ -40,8 +40,7 @@ if(NOT BALLAST_SANITIZE)
   # The ring under ThreadSanitizer: what threads share is compiled with it, Debian's libraries are not.
   # Not linked with common_routing, whose sources may be one object and would all be there twice.
   ballast_test(shared_ring_tsan_test LABEL unit PLAIN
-    SOURCES routing/shared_ring_test.cc ${CMAKE_SOURCE_DIR}/common/routing/shared_ring.cc
-            ${CMAKE_SOURCE_DIR}/common/routing/hash_ring.cc
+    SOURCES routing/shared_ring_test.cc ${CMAKE_SOURCE_DIR}/common/routing/hash_ring.cc
             ${CMAKE_SOURCE_DIR}/common/routing/shard_router.cc
     DEPS common_types)
   target_link_libraries(shared_ring_tsan_test PRIVATE PkgConfig::XXHASH)

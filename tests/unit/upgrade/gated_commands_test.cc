@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "common/raft/level_rules.h"
 #include "protos/internal/shardctl_log.pb.h"
-#include "services/master/metadata/master_machine_database.h"
-#include "services/shardctl/core/log_schema.h"
+#include "services/master/metadata/master_machine.h"
+#include "services/shardctl/core/command.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/services/master/leader/control_fixture.h"
 
@@ -38,7 +38,7 @@ TEST(LogSchemaTest, EveryFieldAddedAfterTheBaseLevelIsGated) {
   }
   CollectUngated(*mlog::Entry::descriptor(), LogSchema().Levels(), ungated);
   CollectUngated(*v1::shardctl_log::Command::descriptor(), shardctl::LogSchema().Levels(), ungated);
-  EXPECT_THAT(ungated, ::testing::ContainerEq(released)) << "add new fields to log_schema.cc";
+  EXPECT_THAT(ungated, ::testing::ContainerEq(released)) << "add new fields to LogSchema()";
 }
 
 TEST(LogSchemaTest, NoFieldRequiresAnUnsupportedLevel) {

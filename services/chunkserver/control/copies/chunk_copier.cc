@@ -12,11 +12,213 @@
 #include "common/base/status_macros.h"
 #include "common/types/chunks/blocks.h"
 #include "common/types/error.h"
-#include "services/chunkserver/control/copies/copy_batcher.h"
-#include "services/chunkserver/control/copies/copy_order.h"
 #include "services/chunkserver/core/command_queue.h"
 
 namespace ballast::chunkserver {
+namespace {
+
+// How the kinds of CopyOrder differ: replicas, fragments of stripes and pieces of bundles.
+
+bool IsBundlePiece(const CopyOrder& order) {
+  return order.derivation.has_value() && order.derivation->has_bundle();
+}
+
+// Whether a small result is stored by the CopyBatcher. A client's copy does not wait behind repairs.
+bool MayBatch(const CopyOrder& order) {
+  return order.derivation.has_value() ? IsBundlePiece(order) : !order.source_handle.has_value();
+}
+
+// Its events run on the blocking pool. One piece of work is active at a time.
+class FragmentStream final : public SourceStream,
+                             public std::enable_shared_from_this<FragmentStream> {
+ public:
+  FragmentStream(std::shared_ptr<StripeAssembler> assembler, ErasureProfile profile, uint32_t index,
+                 uint64_t message_bytes, PostBlocking post_blocking, SourceEvents events)
+      : assembler_(std::move(assembler)),
+        profile_(profile),
+        index_(index),
+        length_bytes_(StripeGeometry{profile, assembler_->chunk_bytes()}.FragmentBytes(index)),
+        message_bytes_(message_bytes),
+        post_blocking_(std::move(post_blocking)),
+        events_(std::move(events)) {}
+
+  void Next() override {
+    absl::MutexLock lock(&mu_);
+    wanted_ = true;
+    Schedule();
+  }
+
+  void Cancel() override {
+    absl::MutexLock lock(&mu_);
+    if (!failure_.ok() || ended_) return;
+    failure_ = absl::CancelledError("cancelled");
+    assembler_->Cancel();
+    Schedule();
+  }
+
+  bool on_idle_connection() const override { return false; }
+
+ private:
+  void Schedule() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (busy_ || ended_ || (!wanted_ && failure_.ok())) return;
+    busy_ = true;
+    wanted_ = false;
+    ended_ = !failure_.ok() || offset_ == length_bytes_;
+    post_blocking_([self = shared_from_this(), ends = ended_, status = failure_] {
+      ends ? std::exchange(self->events_, {}).on_end(status) : self->Produce();
+    });
+  }
+
+  void Produce() {
+    const uint64_t bytes = std::min(message_bytes_, length_bytes_ - offset_);
+    const std::shared_ptr<char[]> data(new char[bytes]);
+    assembler_->Read(profile_, index_, offset_, bytes, data.get(),
+                     [self = shared_from_this(), data, bytes](const absl::Status& status) {
+                       if (status.ok()) self->Deliver(data, bytes);
+                       absl::MutexLock lock(&self->mu_);
+                       self->failure_.Update(status);
+                       self->busy_ = false;
+                       self->Schedule();
+                     });
+  }
+
+  void Deliver(const std::shared_ptr<char[]>& data, uint64_t bytes) {
+    SourceMessage message{offset_, {}, {absl::string_view(data.get(), bytes)}, data};
+    for (uint64_t at = 0; at < bytes; at += kBlockBytes) {
+      message.blocks.push_back(ComputeCrc32c(message.pieces.front().substr(at, kBlockBytes)));
+    }
+    offset_ += bytes;
+    events_.on_message(std::move(message));
+  }
+
+  const std::shared_ptr<StripeAssembler> assembler_;
+  const ErasureProfile profile_;
+  const uint32_t index_;
+  const uint64_t length_bytes_;
+  const uint64_t message_bytes_;
+  const PostBlocking post_blocking_;
+  SourceEvents events_;  // these two belong to the active work
+  uint64_t offset_ = 0;
+
+  absl::Mutex mu_;
+  bool wanted_ ABSL_GUARDED_BY(mu_) = false;
+  bool busy_ ABSL_GUARDED_BY(mu_) = false;
+  bool ended_ ABSL_GUARDED_BY(mu_) = false;
+  absl::Status failure_ ABSL_GUARDED_BY(mu_);
+};
+
+// The output of an assembler as a source for a copy: fragment `index` of `profile`, from its start.
+std::shared_ptr<SourceStream> StreamFragment(std::shared_ptr<StripeAssembler> assembler,
+                                             ErasureProfile profile, uint32_t index,
+                                             uint64_t message_bytes, PostBlocking post_blocking,
+                                             SourceEvents events) {
+  return std::make_shared<FragmentStream>(std::move(assembler), profile, index, message_bytes,
+                                          std::move(post_blocking), std::move(events));
+}
+
+template <typename Parts>
+bool HasRemoteReplica(const Parts& parts, const ChunkSources& sources) {
+  for (const auto& part : parts) {
+    for (const v1::ReplicaLocation& replica : part.replicas()) {
+      if (!sources.IsNeighbor(replica)) return true;
+    }
+  }
+  return false;
+}
+
+// Of its sources, for messages.
+std::vector<std::string> NamesOf(const CopyOrder& order) {
+  if (order.derivation.has_value()) return {IsBundlePiece(order) ? "the bundle" : "the stripe"};
+  std::vector<std::string> names;
+  names.reserve(order.sources.size());
+  for (const v1::ReplicaLocation& source : order.sources) names.push_back(source.address());
+  return names;
+}
+
+// The bytes that count against the limit for each byte stored.
+uint64_t GateWeight(const CopyOrder& order, const ChunkSources& sources) {
+  if (!order.derivation.has_value()) return 1;
+  const v1::Command::Derivation& derivation = *order.derivation;
+  if (derivation.has_bundle()) {
+    const v1::Bundle& bundle = derivation.bundle();
+    return HasRemoteReplica(bundle.pieces(), sources) ? bundle.data_fragments() : 1;
+  }
+  const bool combines = derivation.index() >= derivation.data_fragments() ||
+                        ErasureProfile::Of(derivation) == ErasureProfile::Of(derivation.source());
+  return combines && HasRemoteReplica(derivation.source().fragments(), sources)
+             ? derivation.data_fragments()
+             : 1;
+}
+
+// The result of the order's derivation, as the source of a copy.
+std::shared_ptr<SourceStream> StreamDerivation(ChunkCopier& copier, const CopyOrder& order,
+                                               bool verifies_inputs, uint64_t message_bytes,
+                                               const PostBlocking& post_blocking,
+                                               SourceEvents events) {
+  const v1::Command::Derivation& derivation = *order.derivation;
+  // The timeout is shorter than the copy's, so that one silent server leaves time for another.
+  const StripeAssembler::Options options = {.traffic = order.traffic,
+                                            .timeout = copier.options().stall_timeout / 2,
+                                            .verifies = derivation.is_new() || verifies_inputs,
+                                            .recomputes_parity = derivation.is_new(),
+                                            .checks_parity = derivation.check_only()};
+  if (derivation.has_bundle()) {
+    return StreamFragment(
+        copier.Assemble(DescribeMissingPiece(derivation.bundle(), derivation.index()), options), {},
+        0, message_bytes, post_blocking, std::move(events));
+  }
+  return StreamFragment(copier.Assemble(derivation.source(), options),
+                        ErasureProfile::Of(derivation), derivation.index(), message_bytes,
+                        post_blocking, std::move(events));
+}
+
+}  // namespace
+
+// Stores small copies in containers. All that wait share one sync and one disk thread.
+// Thread-safe. The store outlives every `done`.
+class CopyBatcher : public std::enable_shared_from_this<CopyBatcher> {
+ public:
+  using Done = absl::AnyInvocable<void(const absl::Status&)>;
+
+  CopyBatcher(ChunkStore& store, PostBlocking post_blocking)
+      : store_(store), post_blocking_(std::move(post_blocking)) {}
+
+  // As ChunkStore::WritePacked, without blocking. The data stays valid until `done` runs: on the blocking
+  // pool, in the order of the records, and before the next batch is written.
+  void Write(const ChunkStore::SmallChunk& chunk, Done done) ABSL_LOCKS_EXCLUDED(mu_) {
+    absl::MutexLock lock(&mu_);
+    chunks_.push_back(chunk);
+    callbacks_.push_back(std::move(done));
+    if (!busy_) ScheduleLocked();
+  }
+
+ private:
+  void WriteBatch() ABSL_LOCKS_EXCLUDED(mu_) {
+    std::vector<ChunkStore::SmallChunk> chunks;
+    std::vector<Done> callbacks;
+    {
+      absl::MutexLock lock(&mu_);
+      chunks.swap(chunks_);
+      callbacks.swap(callbacks_);
+    }
+    const std::vector<absl::Status> outcomes = store_.WritePacked(chunks);
+    for (size_t i = 0; i < outcomes.size(); ++i) std::exchange(callbacks[i], nullptr)(outcomes[i]);
+    absl::MutexLock lock(&mu_);
+    ScheduleLocked();
+  }
+
+  void ScheduleLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    busy_ = !chunks_.empty();
+    if (busy_) post_blocking_([self = shared_from_this()] { self->WriteBatch(); });
+  }
+
+  ChunkStore& store_;
+  const PostBlocking post_blocking_;
+  absl::Mutex mu_;
+  bool busy_ ABSL_GUARDED_BY(mu_) = false;
+  std::vector<ChunkStore::SmallChunk> chunks_ ABSL_GUARDED_BY(mu_);
+  std::vector<Done> callbacks_ ABSL_GUARDED_BY(mu_);  // parallel to chunks_
+};
 
 ChunkCopier::ChunkCopier(ChunkStore& store, PostBlocking post_blocking, ChunkSources& sources,
                          Executor& executor, Clock& clock, const ChunkCopierOptions& options)

@@ -11,7 +11,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/rpc/bulk/raw_block_codec.h"
-#include "common/rpc/deadline.h"
+#include "common/rpc/channel_pool.h"
 #include "common/rpc/server/grpc_server.h"
 #include "common/rpc/status_bridge.h"
 #include "protos/chunkserver_data_service.pb.h"

@@ -17,7 +17,6 @@
 #include "protos/common.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "services/chunkserver/core/bandwidth_limiter.h"
-#include "services/chunkserver/core/seek_budget.h"
 
 namespace ballast::chunkserver {
 

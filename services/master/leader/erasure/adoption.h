@@ -12,7 +12,7 @@
 #include "common/base/steady_time.h"
 #include "common/env/executor.h"
 #include "services/master/maintenance/erasure/stripe_search.h"
-#include "services/master/maintenance/repair/failing_chunks.h"
+#include "services/master/maintenance/repair/repair_queue.h"
 
 namespace ballast::master {
 

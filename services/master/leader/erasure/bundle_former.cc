@@ -7,7 +7,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/chunks/bundle.h"
 #include "common/types/error.h"
-#include "services/master/fleet/stripe_placement.h"
+#include "services/master/fleet/placement.h"
 #include "services/master/leader/erasure/stripe_scrub.h"
 #include "services/master/leader/leader.h"
 #include "services/master/metadata/results.h"

@@ -17,7 +17,7 @@
 #include "services/master/leader/erasure/bundle_former.h"
 #include "services/master/maintenance/erasure/bundle_finder.h"
 #include "services/master/maintenance/erasure/bundle_planner.h"
-#include "services/master/maintenance/repair/failing_chunks.h"
+#include "services/master/maintenance/repair/repair_queue.h"
 #include "services/master/metadata/chunks/bundle_table.h"
 
 namespace ballast::master {
@@ -87,7 +87,7 @@ class BundleLoop {
   void Rescan(ShardId shard);
   void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation);
   void OnBundleChanged(ShardId shard, const Bundle& bundle);
-  void OnClientRequest(uint64_t weight);  // request_weight.h
+  void OnClientRequest(uint64_t weight);  // RequestWeight
   void OnClientReads(uint64_t count);
   void OnCommandResult(ServerIndex server, uint64_t command_id, const absl::Status& status);
   void OnIntact(ServerIndex server, ChunkHandle handle, uint64_t command_id) {

@@ -14,7 +14,7 @@
 #include "common/types/error.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
-#include "services/master/fleet/copyset_placement.h"
+#include "services/master/fleet/placement.h"
 #include "services/master/leader/erasure/stripe_scrub.h"
 #include "services/master/leader/leader.h"
 #include "services/master/metadata/results.h"

@@ -14,7 +14,7 @@
 #include "services/master/fleet/fleet.h"
 #include "services/master/fleet/write_safety.h"
 #include "services/master/maintenance/erasure/conversion.h"
-#include "services/master/maintenance/repair/failing_chunks.h"
+#include "services/master/maintenance/repair/repair_queue.h"
 
 namespace ballast::master {
 

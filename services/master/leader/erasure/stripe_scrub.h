@@ -12,7 +12,7 @@
 #include "common/types/ids.h"
 #include "protos/chunkserver_control_service.pb.h"
 #include "protos/common.pb.h"
-#include "services/master/fleet/piece_set.h"
+#include "services/master/fleet/replica_status.h"
 #include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {

@@ -10,7 +10,7 @@
 
 #include "common/types/limits.h"
 #include "services/master/leader/proposer.h"
-#include "services/master/metadata/history/kept_windows.h"
+#include "services/master/metadata/history/deleted_entries.h"
 
 namespace ballast::master {
 namespace {

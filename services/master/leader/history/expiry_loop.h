@@ -87,7 +87,7 @@ class ExpiryLoop {
 void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t grace_ms,
                   absl::AnyInvocable<void(absl::Status)> done, bool keeps_windows = false);
 
-// The same with a grace period of 0, for the entries that give way (metadata/kept_windows.h).
+// The same with a grace period of 0, for the entries that give way (GivesWay).
 void EndAllGraces(const MasterMachine& machine, Proposer& proposer,
                   absl::AnyInvocable<void(absl::Status)> done);
 

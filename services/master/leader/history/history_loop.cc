@@ -14,7 +14,7 @@
 #include "common/types/error.h"
 #include "services/master/leader/old_copy.h"
 #include "services/master/leader/proposer.h"
-#include "services/master/metadata/history/kept_windows.h"
+#include "services/master/metadata/history/deleted_entries.h"
 
 namespace ballast::master {
 namespace {

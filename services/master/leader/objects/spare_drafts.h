@@ -16,7 +16,7 @@
 #include "services/master/fleet/fleet.h"
 #include "services/master/fleet/replica_map.h"
 #include "services/master/leader/proposer.h"
-#include "services/master/maintenance/repair/failing_chunks.h"
+#include "services/master/maintenance/repair/repair_queue.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/shard/shard.h"
 

@@ -10,10 +10,10 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "services/master/fleet/copyset_placement.h"
+#include "services/master/fleet/placement.h"
 #include "services/master/leader/leader.h"
 #include "services/master/maintenance/reclaimable_space.h"
-#include "services/master/metadata/history/kept_windows.h"
+#include "services/master/metadata/history/deleted_entries.h"
 
 namespace ballast::master {
 namespace {

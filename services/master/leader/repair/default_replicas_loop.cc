@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "services/master/leader/leader.h"
-#include "services/master/metadata/objects/draft_replicas.h"
+#include "services/master/metadata/objects/draft_table.h"
 
 namespace ballast::master {
 namespace {

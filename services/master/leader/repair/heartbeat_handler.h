@@ -19,7 +19,7 @@
 #include "services/master/fleet/liveness.h"
 #include "services/master/fleet/replica_map.h"
 #include "services/master/maintenance/command_ledger.h"
-#include "services/master/maintenance/repair/failing_chunks.h"
+#include "services/master/maintenance/repair/repair_queue.h"
 
 namespace ballast::master {
 

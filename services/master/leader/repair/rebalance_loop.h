@@ -13,7 +13,7 @@
 #include "common/env/executor.h"
 #include "services/master/maintenance/balance/balance_goal.h"
 #include "services/master/maintenance/balance/rebalance_episode.h"
-#include "services/master/maintenance/repair/failing_chunks.h"
+#include "services/master/maintenance/repair/repair_queue.h"
 
 namespace ballast::master {
 

@@ -15,9 +15,7 @@
 #include "common/env/executor.h"
 #include "services/master/fleet/liveness.h"
 #include "services/master/fleet/replica_status.h"
-#include "services/master/maintenance/balance/drain_progress.h"
-#include "services/master/maintenance/repair/failing_chunks.h"
-#include "services/master/maintenance/repair/lost_servers.h"
+#include "services/master/maintenance/balance/evacuation.h"
 #include "services/master/maintenance/repair/repair_planner.h"
 #include "services/master/maintenance/repair/repair_queue.h"
 

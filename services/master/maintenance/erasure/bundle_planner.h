@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -13,11 +14,17 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
+#include "absl/strings/string_view.h"
 #include "absl/types/span.h"
+#include "common/base/byte_units.h"
 #include "common/base/steady_time.h"
 #include "common/types/chunks/erasure_profile.h"
 #include "common/types/ids.h"
+#include "common/types/objects/key.h"
+#include "protos/internal/master_log.pb.h"
+#include "protos/master_service.pb.h"
 #include "services/master/metadata/master_machine.h"
+#include "services/master/metadata/results.h"
 
 namespace ballast::master {
 
@@ -181,5 +188,24 @@ std::vector<LengthGroup> PlanTightGroups(absl::Span<const uint32_t> lengths,
 // The groups of up to k that take the least space, if a chunk in none has `replicas`. Requires the same.
 std::vector<LengthGroup> PlanLooseGroups(absl::Span<const uint32_t> lengths, ErasureProfile profile,
                                          uint32_t replicas);
+
+// The load of a client's request, in small requests, for BundlePace.
+
+inline uint64_t TransferWeight(uint64_t bytes) { return 1 + bytes / KiB(128); }
+
+inline uint64_t RequestWeight(const mlog::Command& command) {
+  if (command.has_begin_write() || command.has_commit()) return 0;  // their seals count
+  uint64_t bytes = 0;
+  for (const auto& chunk : command.seal_chunks().chunks()) bytes += chunk.length_bytes();
+  return TransferWeight(bytes);
+}
+
+// The client may read only a range. Chunk servers report what it reads beyond the limit.
+inline uint64_t RequestWeight(const v1::GetObjectResponse& response) {
+  return TransferWeight(std::min<uint64_t>(response.object().size_bytes(), MiB(32)));
+}
+
+// The store polls its own records even when it is idle.
+inline uint64_t ListingWeight(absl::string_view prefix) { return IsReservedKey(prefix) ? 0 : 8; }
 
 }  // namespace ballast::master

@@ -10,7 +10,7 @@
 #include "absl/container/inlined_vector.h"
 #include "common/base/byte_units.h"
 #include "common/types/objects/buckets.h"
-#include "services/master/fleet/piece_set.h"
+#include "services/master/fleet/replica_status.h"
 #include "services/master/fleet/write_safety.h"
 
 namespace ballast::master {

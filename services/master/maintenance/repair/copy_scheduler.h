@@ -15,7 +15,6 @@
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
 #include "common/types/ids.h"
-#include "services/master/maintenance/repair/copy_loads.h"
 #include "services/master/maintenance/repair/copy_task.h"
 
 namespace ballast::master {

@@ -8,7 +8,6 @@
 #include "common/types/ids.h"
 #include "services/master/fleet/cluster_view.h"
 #include "services/master/fleet/replica_status.h"
-#include "services/master/maintenance/repair/copy_loads.h"
 #include "services/master/maintenance/repair/copy_task.h"
 
 namespace ballast::master {

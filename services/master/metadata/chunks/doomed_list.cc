@@ -8,7 +8,7 @@
 #include "common/base/check.h"
 #include "common/types/limits.h"
 #include "common/types/objects/key.h"
-#include "services/master/metadata/history/kept_windows.h"
+#include "services/master/metadata/history/deleted_entries.h"
 
 namespace ballast::master {
 namespace {

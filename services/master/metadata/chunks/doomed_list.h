@@ -17,7 +17,7 @@
 #include "common/types/ids.h"
 #include "services/master/metadata/chunks/chunk_table.h"
 #include "services/master/metadata/chunks/runs.h"
-#include "services/master/metadata/objects/replica_source.h"
+#include "services/master/metadata/objects/object_record.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {

@@ -12,7 +12,9 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "common/types/feature_level.h"
 #include "common/types/ids.h"
+#include "services/master/metadata/chunks/doomed_list.h"
 #include "services/master/metadata/database/auxiliary_table.h"
 #include "services/master/metadata/history/clock_periods.h"
 #include "services/master/metadata/results.h"
@@ -126,5 +128,25 @@ class DeletedEntries {
   States states_;
   uint64_t stored_bytes_ = 0;  // the sum over the states that are not retained
 };
+
+// What a shortage of space may take: the default undo window, but not one that a bucket was given.
+
+inline constexpr FeatureLevel kKeptWindowsLevel = 14;
+
+// Also true while a bucket's own window holds an entry that is due within the grace period.
+// EndDefaultWindows finds that out.
+inline bool GivesWay(const DoomedEntry& entry) {
+  return !entry.retained() && entry.undo != mlog::Doomed::UNDO_WINDOW;
+}
+
+// The part of stored_bytes() that is in the default window.
+uint64_t RecordBytesThatGiveWay(const DeletedEntries& deleted);
+// The size of the objects in other windows.
+uint64_t ObjectBytesThatStay(const DeletedEntries& deleted);
+
+// As DoomedList::DueBy without `keeps_windows`, for the entries that give way. One for which
+// `own_window_ms` is not 0 is due after that time instead, and no longer gives way.
+void EndDefaultWindows(DoomedList& doomed, uint64_t now_ms, uint64_t until_ms,
+                       absl::FunctionRef<uint64_t(const DoomedEntry&)> own_window_ms);
 
 }  // namespace ballast::master

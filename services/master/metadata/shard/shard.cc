@@ -13,7 +13,7 @@
 #include "common/types/objects/inline_records.h"
 #include "common/types/objects/key.h"
 #include "services/master/metadata/commands.h"
-#include "services/master/metadata/history/kept_windows.h"
+#include "services/master/metadata/history/deleted_entries.h"
 
 // What is common to all commands, and those about objects and sessions. Drafts: shard_writes.cc;
 // images: shard_image.cc.

@@ -27,7 +27,6 @@
 #include "services/master/metadata/objects/draft_table.h"
 #include "services/master/metadata/objects/object_table.h"
 #include "services/master/metadata/objects/rule_table.h"
-#include "services/master/metadata/objects/version_table.h"
 #include "services/master/metadata/results.h"
 #include "services/master/metadata/shard/session_table.h"
 #include "services/master/metadata/shard/shard_pieces.h"

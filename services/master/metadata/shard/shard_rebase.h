@@ -40,4 +40,12 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
 // entries. Returns the image unchanged unless it is of a shard that the group serves.
 absl::StatusOr<std::string> RebaseRecoveredImage(std::string image, absl::Time now);
 
+// Applies the shard's part of client::EndAllSessions to its image, so that no endpoint ever sees the
+// restored or recovered state without it. Changes only images of shards that the group serves. Pure.
+// Requires: such an image is a result of RebaseShard, which has dropped those of IsReplacedByRestore that have chunks.
+absl::StatusOr<std::string> EndSessionsInImage(std::string image, uint32_t shard_count,
+                                               absl::Time now);
+
+bool IsReplacedByRestore(absl::string_view key);
+
 }  // namespace ballast::master

@@ -8,10 +8,10 @@
 
 #include "absl/strings/strip.h"
 #include "common/base/check.h"
-#include "common/types/chunks/view_handle.h"
+#include "common/types/ids.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/commands.h"
-#include "services/master/metadata/objects/draft_replicas.h"
+#include "services/master/metadata/objects/draft_table.h"
 #include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/shard/shard.h"
 

@@ -15,7 +15,7 @@
 #include "common/base/rng.h"
 #include "common/base/status_macros.h"
 #include "gmock/gmock.h"
-#include "services/master/fleet/stripe_placement.h"
+#include "services/master/fleet/placement.h"
 #include "services/master/fleet/write_safety.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/client/health/joined_status.h"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/cli/inherited_state.h"
 
 #include <cstdlib>
 
+#include "common/cli/descriptors.h"
 #include "gtest/gtest.h"
 
 namespace ballast {

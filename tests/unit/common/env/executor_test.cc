@@ -21,7 +21,6 @@
 #include "absl/synchronization/notification.h"
 #include "common/env/clock.h"
 #include "common/env/steady_condition.h"
-#include "common/env/stop_executor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

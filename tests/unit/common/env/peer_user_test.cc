@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/sockets/peer_user.h"
 
 #include <arpa/inet.h>
 #include <poll.h>
@@ -8,6 +7,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "common/env/sockets/tcp_socket.h"
 #include "gtest/gtest.h"
 
 namespace ballast {

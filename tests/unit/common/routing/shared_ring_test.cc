@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/routing/shared_ring.h"
 
 #include <atomic>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "common/routing/hash_ring.h"
 #include "gtest/gtest.h"
 
 namespace ballast {

@@ -11,7 +11,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "common/env/semaphore.h"
-#include "common/rpc/peers/shared_channel.h"
 #include "gtest/gtest.h"
 
 namespace ballast {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/embedded/reported_usage.h"
 
 #include "common/base/byte_units.h"
+#include "gateway/embedded/adopted_chunks.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "protos/chunkserver_control_service.pb.h"
-#include "services/chunkserver/control/master_stream.h"
+#include "services/chunkserver/control/heartbeater.h"
 
 namespace ballast::chunkserver {
 

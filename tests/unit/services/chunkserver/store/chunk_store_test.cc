@@ -4,7 +4,6 @@
 #include <thread>
 
 #include "gtest/gtest.h"
-#include "services/chunkserver/store/chunk_store_disk.h"
 #include "services/chunkserver/store/chunk_verification.h"
 #include "tests/support/hex_example.h"
 #include "tests/support/status_matchers.h"

@@ -4,7 +4,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
-#include "common/env/files/held_files.h"
+#include "common/env/files/file_system.h"
 #include "services/chunkserver/store/stored_index.h"
 #include "tests/support/scaled.h"
 #include "tests/unit/services/chunkserver/store/packed_fixture.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/uuid.h"
-#include "common/env/files/held_files.h"
+#include "common/env/files/file_system.h"
 #include "common/env/files/private_files.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/stored_index.h"

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "common/env/files/file_system.h"
+#include "services/chunkserver/core/bandwidth_limiter.h"
 #include "services/chunkserver/store/stored_index.h"
 
 #include <atomic>
@@ -7,8 +9,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
-#include "common/env/files/held_files.h"
-#include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/recovery.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "tests/support/hex_example.h"

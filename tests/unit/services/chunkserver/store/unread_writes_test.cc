@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/chunkserver/store/unread_writes.h"
 
 #include <string>
 
 #include "gtest/gtest.h"
+#include "services/chunkserver/store/chunk_store.h"
 #include "tests/unit/services/chunkserver/store/store_fixture.h"
 
 namespace ballast::chunkserver {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/fleet/stripe_placement.h"
 
 #include <map>
 #include <set>
 
 #include "common/base/byte_units.h"
 #include "gtest/gtest.h"
+#include "services/master/fleet/placement.h"
 
 namespace ballast::master {
 namespace {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/leader/objects/chunk_locations.h"
 
 #include "common/types/chunks/stripe.h"
-#include "common/types/chunks/view_handle.h"
+#include "common/types/ids.h"
 #include "gtest/gtest.h"
+#include "services/master/leader/objects/object_reads.h"
 #include "services/master/metadata/chunks/bundle_table.h"
 #include "tests/unit/services/master/leader/fake_placement_view.h"
 

@@ -3,7 +3,7 @@
 #include <optional>
 #include <set>
 
-#include "services/master/leader/repair/chunk_owners.h"
+#include "services/master/leader/repair/fsck.h"
 #include "tests/unit/services/master/leader/stripe_world.h"
 
 namespace ballast::master {

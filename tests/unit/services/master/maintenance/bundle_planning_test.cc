@@ -6,10 +6,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "services/master/fleet/stripe_placement.h"
+#include "services/master/fleet/placement.h"
 #include "services/master/maintenance/erasure/bundle_finder.h"
 #include "services/master/maintenance/erasure/bundle_planner.h"
-#include "services/master/maintenance/request_weight.h"
 #include "tests/support/placement_model.h"
 
 namespace ballast::master {
