@@ -2,8 +2,10 @@
 #include "gateway/embedded/embedded_backend.h"
 
 #include <algorithm>
+#include <set>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -14,12 +16,17 @@
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "gateway/cluster_backend.h"
+#include "gateway/embedded/adopted_chunks.h"
+#include "gateway/embedded/chunk_adopter.h"
+#include "gateway/embedded/command_runner.h"
+#include "gateway/embedded/config_group.h"
+#include "gateway/embedded/scratch_folder.h"
+#include "gateway/remote/client_backend.h"
 #include "gateway/remote/cluster_views.h"
 #include "services/chunkserver/hosted_servers.h"
 
 namespace ballast::gateway {
-
-// Start and stop, heartbeats, configurations. Moves: embedded_moves.cc.
 
 namespace {
 
@@ -28,255 +35,6 @@ constexpr absl::Duration kCallTimeout = absl::Seconds(10);
 constexpr absl::Duration kDeleteTimeout = absl::Seconds(5);
 // How much of a long name an error repeats.
 constexpr size_t kNameBytesShown = 64;
-
-}  // namespace
-
-// --- start and stop ------------------------------------------------------------------------------
-
-absl::StatusOr<std::unique_ptr<EmbeddedBackend>> EmbeddedBackend::Start(
-    const EmbeddedBackendOptions& options) {
-  if (options.chunk_bytes < 1 || options.chunk_bytes > kChunkBytesMax) {
-    return InvalidArgument(absl::StrCat("chunks have 1 to ", kChunkBytesMax, " bytes"));
-  }
-  auto backend = std::unique_ptr<EmbeddedBackend>(new EmbeddedBackend(options));
-  RETURN_IF_ERROR(backend->Open());
-  return backend;
-}
-
-absl::Status EmbeddedBackend::Open() {
-  ASSIGN_OR_RETURN(scratch_, ScratchFolder::Make(options_.folder));
-  ASSIGN_OR_RETURN(cluster_,
-                   EmbeddedCluster::Start(fs_, {.folder = scratch_->path(),
-                                                .heartbeat_interval = options_.heartbeat_interval,
-                                                .auto_rebalance = options_.auto_rebalance}));
-  chunkserver::HostedServersOptions hosting;
-  hosting.cluster_id = cluster_->cluster_id();
-  ASSIGN_OR_RETURN(auto hosted, chunkserver::HostedServers::Start(fs_, hosting));
-
-  client::ClientOptions client_options;
-  client_options.cluster = {cluster_->shardctl_address()};
-  client_options.cluster_id = cluster_->cluster_id();
-  client_options.credentials_directory = "";
-  client_options.retry = {.total = kCallTimeout,
-                          .first_wait = absl::Milliseconds(1),
-                          .wait_max = absl::Milliseconds(200)};
-  ASSIGN_OR_RETURN(connection_.client, client::Client::Connect(std::move(client_options)));
-  client::Client& client = *connection_.client;
-  connection_.relay = std::make_unique<HeartbeatRelay>(
-      client, cluster_->cluster_id(),
-      RelayOptions{.address = hosted->address(), .call_timeout = kCallTimeout});
-  connection_.values = std::make_unique<ValueStore>(
-      client, ValueStoreOptions{.reserved_prefix = std::string(kAdoptedKeyPrefix),
-                                .value_bytes_max = kInlineBytesMax});
-  connection_.pool = std::make_unique<ServerPool>(client.controller(), options_.pool);
-
-  adopter_ = std::make_unique<ChunkAdopter>(client.metadata(), options_.chunk_bytes);
-  const std::string stores = JoinPath(scratch_->path(), "servers");
-  RETURN_IF_ERROR(fs_.CreateDir(stores));
-  runner_ = std::make_unique<CommandRunner>(std::move(hosted), stores, adopter_->facts(),
-                                            *connection_.relay, shared_);
-  return absl::OkStatus();
-}
-
-EmbeddedBackend::~EmbeddedBackend() {
-  config_group_.reset();
-  if (connection_.relay != nullptr) {
-    connection_.relay->Stop();  // so that the runner waits for no heartbeat
-  }
-  runner_.reset();
-}
-
-// --- heartbeats ----------------------------------------------------------------------------------
-
-std::vector<std::string> EmbeddedBackend::NewNames(const std::vector<std::string>& names) {
-  std::vector<std::string> new_names;
-  absl::MutexLock lock(&shared_.mu);
-  for (const std::string& name : names) {
-    if (!shared_.chunks.Find(name).has_value()) {
-      new_names.push_back(name);
-    }
-  }
-  return new_names;
-}
-
-absl::Status EmbeddedBackend::Adopt(const std::vector<std::string>& names, RelayedServer& holder) {
-  std::vector<ChunkAdopter::NewChunk> chunks;
-  for (const std::string& name : names) {
-    chunks.push_back({name, holder.index});
-  }
-  const auto handles = adopter_->Adopt(chunks);
-  absl::Status status;
-  absl::MutexLock lock(&shared_.mu);
-  for (size_t i = 0; i < names.size(); ++i) {
-    if (!handles[i].ok()) {
-      status.Update(handles[i].status());
-    } else if (shared_.chunks.Knows(*handles[i])) {
-      status.Update(InvalidArgument(absl::StrCat("chunk ", names[i].substr(0, kNameBytesShown),
-                                                 "... is indistinguishable from another chunk")));
-    } else {
-      shared_.chunks.Adopt(names[i], *handles[i]);
-    }
-  }
-  return status;
-}
-
-absl::StatusOr<std::vector<ChunkHandle>> EmbeddedBackend::FindOrAdopt(
-    const std::vector<std::string>& names, RelayedServer& holder) {
-  if (const std::vector<std::string> new_names = NewNames(names); !new_names.empty()) {
-    RETURN_IF_ERROR(Adopt(new_names, holder));
-  }
-  std::vector<ChunkHandle> handles;
-  handles.reserve(names.size());
-  absl::MutexLock lock(&shared_.mu);
-  for (const std::string& name : names) {
-    handles.push_back(*shared_.chunks.Find(name));
-  }
-  return handles;
-}
-
-absl::Status EmbeddedBackend::RaiseWantedReplicas(absl::Span<const ChunkHandle> handles,
-                                                  SteadyTime now) {
-  std::vector<WantedReplicas> raised;
-  {
-    absl::MutexLock lock(&shared_.mu);
-    raised = shared_.chunks.NeedMoreReplicas(handles, now);
-  }
-  if (raised.empty()) {
-    return absl::OkStatus();
-  }
-  const std::vector<absl::Status> statuses = adopter_->SetWanted(raised);
-  absl::Status status;
-  absl::MutexLock lock(&shared_.mu);
-  for (size_t i = 0; i < raised.size(); ++i) {
-    if (statuses[i].ok()) {
-      shared_.chunks.SetWanted(raised[i].handle, raised[i].count);
-    }
-    status.Update(statuses[i]);
-  }
-  return status;
-}
-
-ServerFacts EmbeddedBackend::FactsOf(const RelayedServer& server,
-                                     const ServerHeartbeat& heartbeat) {
-  ServerFacts facts{.utilization_pct = heartbeat.disk_usage_pct, .health = heartbeat.health};
-  if (options_.auto_rebalance) {
-    absl::MutexLock lock(&shared_.mu);
-    const ReportedUsage::Usage usage = usage_.OnReport(server.index, heartbeat.disk_usage_pct,
-                                                       shared_.chunks.TallyOf(server.index));
-    facts.capacity_bytes = usage.capacity_bytes;
-    facts.utilization_pct = usage.utilization_pct;
-  }
-  return facts;
-}
-
-absl::StatusOr<HeartbeatRelay::Commands> EmbeddedBackend::SendWithChunks(RelayedServer& server,
-                                                                         const ServerFacts& facts,
-                                                                         absl::Duration age) {
-  ASSIGN_OR_RETURN(HeartbeatRelay::Commands commands,
-                   connection_.relay->Send(server, facts, age, [&](HeartbeatRelay::Lists* lists) {
-                     WriteReplicaLists(shared_.HeldBy(server.index), adopter_->facts(), lists);
-                   }));
-  runner_->Run(server, commands);
-  return commands;
-}
-
-absl::Status EmbeddedBackend::SendBeat(RelayedServer& server, const ServerFacts& facts,
-                                       absl::Duration age) {
-  ASSIGN_OR_RETURN(HeartbeatRelay::Commands commands,
-                   connection_.relay->SendBeat(server, facts, age));
-  runner_->Run(server, std::move(commands));
-  return absl::OkStatus();
-}
-
-absl::StatusOr<HeartbeatCommands> EmbeddedBackend::Heartbeat(const ServerHeartbeat& heartbeat,
-                                                             absl::Duration age) {
-  const SteadyTime sent_at = RealClock().SteadyNow() - age;
-  ASSIGN_OR_RETURN(RelayedServer* const server,
-                   connection_.relay->FindOrRegister(heartbeat.server));
-  had_heartbeat_ = true;
-  if (!NewNames(heartbeat.chunks).empty()) {
-    // The masters must know the server before its chunks. And it is alive, even if a chunk cannot be
-    // adopted.
-    RETURN_IF_ERROR(SendBeat(*server, FactsOf(*server, heartbeat), age));
-  }
-  ASSIGN_OR_RETURN(const std::vector<ChunkHandle> handles, FindOrAdopt(heartbeat.chunks, *server));
-  std::vector<ChunkHandle> dropped;
-  {
-    absl::MutexLock lock(&shared_.mu);
-    dropped = shared_.chunks.TakeList(server->index, handles, sent_at);
-  }
-  runner_->RemoveFiles(*server, std::move(dropped));
-  RETURN_IF_ERROR(RaiseWantedReplicas(handles, RealClock().SteadyNow()));
-  ASSIGN_OR_RETURN(const HeartbeatRelay::Commands received,
-                   SendWithChunks(*server, FactsOf(*server, heartbeat), age));
-
-  // The reply names copies that came with this heartbeat, even if they have ended already, and those
-  // that came between messages and are still running.
-  std::set<ChunkHandle> to_copy;
-  for (const v1::Command& command : received) {
-    if (command.has_replicate()) {
-      to_copy.insert(ChunkHandle(command.handle()));
-    }
-  }
-  {
-    absl::MutexLock lock(&shared_.mu);
-    const auto running = shared_.chunks.TakeCopiesForReply(server->index);
-    to_copy.insert(running.begin(), running.end());
-  }
-  // Deletes are in the reply when they are done, so that it agrees with what the masters know.
-  runner_->WaitForDeletes(*server, kDeleteTimeout);
-  HeartbeatCommands commands;
-  absl::MutexLock lock(&shared_.mu);
-  for (const ChunkHandle handle : shared_.chunks.TakeDeletesForReply(server->index)) {
-    commands.chunks_to_delete.push_back(shared_.chunks.NameOf(handle));
-  }
-  for (const ChunkHandle handle : to_copy) {
-    commands.chunks_to_replicate.push_back(shared_.chunks.NameOf(handle));
-  }
-  return commands;
-}
-
-void EmbeddedBackend::Touch(const std::string& server) {
-  if (RelayedServer* const known = connection_.relay->Find(server)) {
-    connection_.relay->Touch(*known);
-  }
-}
-
-// --- configurations ------------------------------------------------------------------------------
-
-absl::Status EmbeddedBackend::StartConfigGroup(const std::string& node) {
-  if (config_group_ == nullptr) {
-    // A new folder for each try: a failed one may have left half a group in its own.
-    const std::string folder = absl::StrCat("group", ++config_group_starts_);
-    ASSIGN_OR_RETURN(config_group_,
-                     ConfigGroup::Start(fs_, {.folder = JoinPath(scratch_->path(), folder),
-                                              .node = node,
-                                              .port = options_.groups_port}));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status EmbeddedBackend::SetConfig(const std::string& node, const GroupConfiguration& config) {
-  RETURN_IF_ERROR(StartConfigGroup(node));
-  return config_group_->Set(config);
-}
-
-absl::StatusOr<UpdateOutcome> EmbeddedBackend::UpdateConfig(const std::string& node,
-                                                            const GroupConfiguration& config) {
-  RETURN_IF_ERROR(StartConfigGroup(node));
-  return config_group_->Update(config);
-}
-
-absl::StatusOr<std::unique_ptr<ClusterBackend>> MakeEmbeddedBackend(
-    const EmbeddedBackendOptions& options) {
-  return EmbeddedBackend::Start(options);
-}
-
-// EmbeddedBackend::Move: asks the master to make the moves, and meanwhile fetches the commands of
-// the servers that take part, since nobody else does.
-
-namespace {
-
 // Between two rounds of polls; grows while no command comes.
 constexpr absl::Duration kPauseMin = absl::Milliseconds(1);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(20);
@@ -284,171 +42,459 @@ constexpr absl::Duration kPauseMax = absl::Milliseconds(20);
 // to a later heartbeat.
 constexpr absl::Duration kSourceDeleteTimeout = absl::Seconds(3);
 
-}  // namespace
-
-// Makes the servers and the chunk of a move exist that no heartbeat named: the source has the chunk.
-absl::Status EmbeddedBackend::AdoptMove(const ChunkMove& move, std::set<RelayedServer*>* adopted) {
-  ASSIGN_OR_RETURN(RelayedServer* const from, connection_.relay->FindOrRegister(move.from));
-  ASSIGN_OR_RETURN(RelayedServer* const to, connection_.relay->FindOrRegister(move.to));
-  const std::vector<std::string> new_names = NewNames({move.chunk});
-  for (RelayedServer* const server : {from, to}) {
-    const bool gets_chunk = server == from && !new_names.empty();
-    if (!adopted->insert(server).second && !gets_chunk) {
-      continue;
+// A whole cluster in this process: shard controller, master and chunk stores, called by RPC like any
+// others. Its chunk servers are those that messages name; their heartbeats are the messages'.
+//
+// What it adds to ClusterBackend's contract:
+//   * The first heartbeat that names a chunk adopts it: it becomes an object that wants as many
+//     replicas as servers ever listed the chunk at once.
+//   * Before the first heartbeat of a session, Move adopts the servers and chunks that it names: the
+//     source holds the chunk.
+//   * Servers that take part in a move stay alive during it.
+//   * When Heartbeat returns, the deletes in its commands have been carried out on the server's
+//     store; copies have begun. Deletes that follow from a Move are in the reply to the source's
+//     next heartbeat.
+//   * Values have at most kInlineBytesMax bytes. A key must not begin with kAdoptedKeyPrefix.
+//
+// Starts the folder, the cluster, the endpoint for chunks, the client. The destructor blocks and
+// ends calls of its own, chunk stores, client, cluster, folder. Ownership: owns all of it.
+class EmbeddedBackend final : public ClientBackend {
+ public:
+  static absl::StatusOr<std::unique_ptr<EmbeddedBackend>> Start(
+      const EmbeddedBackendOptions& options) {
+    if (options.chunk_bytes < 1 || options.chunk_bytes > kChunkBytesMax) {
+      return InvalidArgument(absl::StrCat("chunks have 1 to ", kChunkBytesMax, " bytes"));
     }
-    if (gets_chunk) {
-      RETURN_IF_ERROR(SendBeat(*server, ServerFacts(), absl::ZeroDuration()));
-      RETURN_IF_ERROR(Adopt(new_names, *server));
+    auto backend = std::unique_ptr<EmbeddedBackend>(new EmbeddedBackend(options));
+    RETURN_IF_ERROR(backend->Open());
+    return backend;
+  }
+
+  ~EmbeddedBackend() override {
+    config_group_.reset();
+    if (connection_.relay != nullptr) {
+      connection_.relay->Stop();  // so that the runner waits for no heartbeat
+    }
+    runner_.reset();
+  }
+
+  absl::StatusOr<HeartbeatCommands> Heartbeat(const ServerHeartbeat& heartbeat,
+                                              absl::Duration age) override {
+    const SteadyTime sent_at = RealClock().SteadyNow() - age;
+    ASSIGN_OR_RETURN(RelayedServer* const server,
+                     connection_.relay->FindOrRegister(heartbeat.server));
+    had_heartbeat_ = true;
+    if (!NewNames(heartbeat.chunks).empty()) {
+      // The masters must know the server before its chunks. And it is alive, even if a chunk cannot be
+      // adopted.
+      RETURN_IF_ERROR(SendBeat(*server, FactsOf(*server, heartbeat), age));
+    }
+    ASSIGN_OR_RETURN(const std::vector<ChunkHandle> handles,
+                     FindOrAdopt(heartbeat.chunks, *server));
+    std::vector<ChunkHandle> dropped;
+    {
+      absl::MutexLock lock(&shared_.mu);
+      dropped = shared_.chunks.TakeList(server->index, handles, sent_at);
+    }
+    runner_->RemoveFiles(*server, std::move(dropped));
+    RETURN_IF_ERROR(RaiseWantedReplicas(handles, RealClock().SteadyNow()));
+    ASSIGN_OR_RETURN(const HeartbeatRelay::Commands received,
+                     SendWithChunks(*server, FactsOf(*server, heartbeat), age));
+
+    // The reply names copies that came with this heartbeat, even if they have ended already, and those
+    // that came between messages and are still running.
+    std::set<ChunkHandle> to_copy;
+    for (const v1::Command& command : received) {
+      if (command.has_replicate()) {
+        to_copy.insert(ChunkHandle(command.handle()));
+      }
     }
     {
       absl::MutexLock lock(&shared_.mu);
-      std::vector<ChunkHandle> handles;
-      for (const HeldReplica& replica : shared_.chunks.HeldBy(server->index)) {
-        handles.push_back(replica.handle);
+      const auto running = shared_.chunks.TakeCopiesForReply(server->index);
+      to_copy.insert(running.begin(), running.end());
+    }
+    // Deletes are in the reply when they are done, so that it agrees with what the masters know.
+    runner_->WaitForDeletes(*server, kDeleteTimeout);
+    HeartbeatCommands commands;
+    absl::MutexLock lock(&shared_.mu);
+    for (const ChunkHandle handle : shared_.chunks.TakeDeletesForReply(server->index)) {
+      commands.chunks_to_delete.push_back(shared_.chunks.NameOf(handle));
+    }
+    for (const ChunkHandle handle : to_copy) {
+      commands.chunks_to_replicate.push_back(shared_.chunks.NameOf(handle));
+    }
+    return commands;
+  }
+
+  void Touch(const std::string& server) override {
+    if (RelayedServer* const known = connection_.relay->Find(server)) {
+      connection_.relay->Touch(*known);
+    }
+  }
+
+  absl::StatusOr<std::vector<MoveOutcome>> Move(absl::Span<const ChunkMove> moves) override {
+    std::vector<MoveOutcome> outcomes(moves.size());
+    std::vector<KnownMove> known;
+    std::set<RelayedServer*> adopted;
+    for (size_t i = 0; i < moves.size(); ++i) {
+      if (!had_heartbeat_) {
+        outcomes[i].status = AdoptMove(moves[i], &adopted);
+      }
+      if (outcomes[i].status.ok()) {
+        auto move = Find(moves[i]);
+        outcomes[i].status = move.status();
+        if (move.ok()) {
+          move->position = i;
+          known.push_back(*move);
+        }
+      }
+    }
+    if (!known.empty()) {
+      RunMoves(known, &outcomes);
+    }
+    return outcomes;
+  }
+
+  absl::Status SetConfig(const std::string& node, const GroupConfiguration& config) override {
+    RETURN_IF_ERROR(StartConfigGroup(node));
+    return config_group_->Set(config);
+  }
+
+  absl::StatusOr<UpdateOutcome> UpdateConfig(const std::string& node,
+                                             const GroupConfiguration& config) override {
+    RETURN_IF_ERROR(StartConfigGroup(node));
+    return config_group_->Update(config);
+  }
+
+ private:
+  // A move whose chunk and servers are known.
+  struct KnownMove {
+    size_t position = 0;  // in the call
+    ChunkHandle handle;
+    RelayedServer* from = nullptr;
+    RelayedServer* to = nullptr;
+  };
+
+  explicit EmbeddedBackend(const EmbeddedBackendOptions& options)
+      : ClientBackend(
+            {.reserved_prefix = std::string(kAdoptedKeyPrefix), .value_bytes_max = kInlineBytesMax},
+            options.pool),
+        options_(options),
+        shared_(options.heartbeat_interval * 3),
+        usage_(options.chunk_bytes, ServerFacts().capacity_bytes) {}
+
+  absl::Status Open() {
+    ASSIGN_OR_RETURN(scratch_, ScratchFolder::Make(options_.folder));
+    ASSIGN_OR_RETURN(cluster_,
+                     EmbeddedCluster::Start(fs_, {.folder = scratch_->path(),
+                                                  .heartbeat_interval = options_.heartbeat_interval,
+                                                  .auto_rebalance = options_.auto_rebalance}));
+    chunkserver::HostedServersOptions hosting;
+    hosting.cluster_id = cluster_->cluster_id();
+    ASSIGN_OR_RETURN(auto hosted, chunkserver::HostedServers::Start(fs_, hosting));
+
+    client::ClientOptions client_options;
+    client_options.cluster = {cluster_->shardctl_address()};
+    client_options.cluster_id = cluster_->cluster_id();
+    client_options.credentials_directory = "";
+    client_options.retry = {.total = kCallTimeout,
+                            .first_wait = absl::Milliseconds(1),
+                            .wait_max = absl::Milliseconds(200)};
+    ASSIGN_OR_RETURN(connection_.client, client::Client::Connect(std::move(client_options)));
+    client::Client& client = *connection_.client;
+    connection_.relay = std::make_unique<HeartbeatRelay>(
+        client, cluster_->cluster_id(),
+        RelayOptions{.address = hosted->address(), .call_timeout = kCallTimeout});
+
+    adopter_ = std::make_unique<ChunkAdopter>(client.metadata(), options_.chunk_bytes);
+    const std::string stores = JoinPath(scratch_->path(), "servers");
+    RETURN_IF_ERROR(fs_.CreateDir(stores));
+    runner_ = std::make_unique<CommandRunner>(std::move(hosted), stores, adopter_->facts(),
+                                              *connection_.relay, shared_);
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<Connection*> Connect() override { return &connection_; }
+
+  // The handles of names, adopting those that are new with `holder` as the only holder.
+  absl::StatusOr<std::vector<ChunkHandle>> FindOrAdopt(const std::vector<std::string>& names,
+                                                       RelayedServer& holder) {
+    if (const std::vector<std::string> new_names = NewNames(names); !new_names.empty()) {
+      RETURN_IF_ERROR(Adopt(new_names, holder));
+    }
+    std::vector<ChunkHandle> handles;
+    handles.reserve(names.size());
+    absl::MutexLock lock(&shared_.mu);
+    for (const std::string& name : names) {
+      handles.push_back(*shared_.chunks.Find(name));
+    }
+    return handles;
+  }
+
+  std::vector<std::string> NewNames(const std::vector<std::string>& names) {
+    std::vector<std::string> new_names;
+    absl::MutexLock lock(&shared_.mu);
+    for (const std::string& name : names) {
+      if (!shared_.chunks.Find(name).has_value()) {
+        new_names.push_back(name);
+      }
+    }
+    return new_names;
+  }
+
+  absl::Status Adopt(const std::vector<std::string>& names, RelayedServer& holder) {
+    std::vector<ChunkAdopter::NewChunk> chunks;
+    for (const std::string& name : names) {
+      chunks.push_back({name, holder.index});
+    }
+    const auto handles = adopter_->Adopt(chunks);
+    absl::Status status;
+    absl::MutexLock lock(&shared_.mu);
+    for (size_t i = 0; i < names.size(); ++i) {
+      if (!handles[i].ok()) {
+        status.Update(handles[i].status());
+      } else if (shared_.chunks.Knows(*handles[i])) {
+        status.Update(InvalidArgument(absl::StrCat("chunk ", names[i].substr(0, kNameBytesShown),
+                                                   "... is indistinguishable from another chunk")));
+      } else {
+        shared_.chunks.Adopt(names[i], *handles[i]);
+      }
+    }
+    return status;
+  }
+
+  // Has the master keep more replicas of chunks that more servers list than before.
+  absl::Status RaiseWantedReplicas(absl::Span<const ChunkHandle> handles, SteadyTime now) {
+    std::vector<WantedReplicas> raised;
+    {
+      absl::MutexLock lock(&shared_.mu);
+      raised = shared_.chunks.NeedMoreReplicas(handles, now);
+    }
+    if (raised.empty()) {
+      return absl::OkStatus();
+    }
+    const std::vector<absl::Status> statuses = adopter_->SetWanted(raised);
+    absl::Status status;
+    absl::MutexLock lock(&shared_.mu);
+    for (size_t i = 0; i < raised.size(); ++i) {
+      if (statuses[i].ok()) {
+        shared_.chunks.SetWanted(raised[i].handle, raised[i].count);
+      }
+      status.Update(statuses[i]);
+    }
+    return status;
+  }
+
+  ServerFacts FactsOf(const RelayedServer& server, const ServerHeartbeat& heartbeat) {
+    ServerFacts facts{.utilization_pct = heartbeat.disk_usage_pct, .health = heartbeat.health};
+    if (options_.auto_rebalance) {
+      absl::MutexLock lock(&shared_.mu);
+      const ReportedUsage::Usage usage = usage_.OnReport(server.index, heartbeat.disk_usage_pct,
+                                                         shared_.chunks.TallyOf(server.index));
+      facts.capacity_bytes = usage.capacity_bytes;
+      facts.utilization_pct = usage.utilization_pct;
+    }
+    return facts;
+  }
+
+  // These send a heartbeat, with or without all chunks of the server, and carry out the commands
+  // that come; the first returns them.
+  absl::StatusOr<HeartbeatRelay::Commands> SendWithChunks(RelayedServer& server,
+                                                          const ServerFacts& facts,
+                                                          absl::Duration age) {
+    ASSIGN_OR_RETURN(HeartbeatRelay::Commands commands,
+                     connection_.relay->Send(server, facts, age, [&](HeartbeatRelay::Lists* lists) {
+                       WriteReplicaLists(shared_.HeldBy(server.index), adopter_->facts(), lists);
+                     }));
+    runner_->Run(server, commands);
+    return commands;
+  }
+
+  absl::Status SendBeat(RelayedServer& server, const ServerFacts& facts, absl::Duration age) {
+    ASSIGN_OR_RETURN(HeartbeatRelay::Commands commands,
+                     connection_.relay->SendBeat(server, facts, age));
+    runner_->Run(server, std::move(commands));
+    return absl::OkStatus();
+  }
+
+  // Starts the group of set_config and config_update unless it runs.
+  absl::Status StartConfigGroup(const std::string& node) {
+    if (config_group_ == nullptr) {
+      // A new folder for each try: a failed one may have left half a group in its own.
+      const std::string folder = absl::StrCat("group", ++config_group_starts_);
+      ASSIGN_OR_RETURN(config_group_,
+                       ConfigGroup::Start(fs_, {.folder = JoinPath(scratch_->path(), folder),
+                                                .node = node,
+                                                .port = options_.groups_port}));
+    }
+    return absl::OkStatus();
+  }
+
+  // --- moves: asks the master to make them, and meanwhile fetches the commands of the servers that
+  // take part, since nobody else does ---
+  // Makes the servers and the chunk of a move exist that no heartbeat named: the source has the chunk.
+  absl::Status AdoptMove(const ChunkMove& move, std::set<RelayedServer*>* adopted) {
+    ASSIGN_OR_RETURN(RelayedServer* const from, connection_.relay->FindOrRegister(move.from));
+    ASSIGN_OR_RETURN(RelayedServer* const to, connection_.relay->FindOrRegister(move.to));
+    const std::vector<std::string> new_names = NewNames({move.chunk});
+    for (RelayedServer* const server : {from, to}) {
+      const bool gets_chunk = server == from && !new_names.empty();
+      if (!adopted->insert(server).second && !gets_chunk) {
+        continue;
       }
       if (gets_chunk) {
-        handles.push_back(*shared_.chunks.Find(move.chunk));
+        RETURN_IF_ERROR(SendBeat(*server, ServerFacts(), absl::ZeroDuration()));
+        RETURN_IF_ERROR(Adopt(new_names, *server));
       }
-      shared_.chunks.TakeList(server->index, handles, RealClock().SteadyNow());
-    }
-    RETURN_IF_ERROR(SendWithChunks(*server, ServerFacts(), absl::ZeroDuration()).status());
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<EmbeddedBackend::KnownMove> EmbeddedBackend::Find(const ChunkMove& move) {
-  KnownMove known;
-  {
-    absl::MutexLock lock(&shared_.mu);
-    const auto handle = shared_.chunks.Find(move.chunk);
-    if (!handle.has_value()) {
-      return MakeError(v1::REASON_CHUNK_NOT_FOUND, absl::StrCat("no chunk ", move.chunk));
-    }
-    known.handle = *handle;
-  }
-  known.from = connection_.relay->Find(move.from);
-  known.to = connection_.relay->Find(move.to);
-  if (known.from == nullptr || known.to == nullptr) {
-    return MakeError(v1::REASON_UNKNOWN_SERVER,
-                     absl::StrCat("no server ", known.from == nullptr ? move.from : move.to));
-  }
-  return known;
-}
-
-absl::StatusOr<std::vector<MoveOutcome>> EmbeddedBackend::Move(absl::Span<const ChunkMove> moves) {
-  std::vector<MoveOutcome> outcomes(moves.size());
-  std::vector<KnownMove> known;
-  std::set<RelayedServer*> adopted;
-  for (size_t i = 0; i < moves.size(); ++i) {
-    if (!had_heartbeat_) {
-      outcomes[i].status = AdoptMove(moves[i], &adopted);
-    }
-    if (outcomes[i].status.ok()) {
-      auto move = Find(moves[i]);
-      outcomes[i].status = move.status();
-      if (move.ok()) {
-        move->position = i;
-        known.push_back(*move);
+      {
+        absl::MutexLock lock(&shared_.mu);
+        std::vector<ChunkHandle> handles;
+        for (const HeldReplica& replica : shared_.chunks.HeldBy(server->index)) {
+          handles.push_back(replica.handle);
+        }
+        if (gets_chunk) {
+          handles.push_back(*shared_.chunks.Find(move.chunk));
+        }
+        shared_.chunks.TakeList(server->index, handles, RealClock().SteadyNow());
       }
+      RETURN_IF_ERROR(SendWithChunks(*server, ServerFacts(), absl::ZeroDuration()).status());
     }
+    return absl::OkStatus();
   }
-  if (!known.empty()) {
-    RunMoves(known, &outcomes);
-  }
-  return outcomes;
-}
 
-void EmbeddedBackend::RunMoves(absl::Span<const KnownMove> moves,
-                               std::vector<MoveOutcome>* outcomes) {
-  std::vector<v1::MoveReplicasRequest::Move> requests;
-  std::set<RelayedServer*> involved;
-  for (const KnownMove& move : moves) {
-    v1::MoveReplicasRequest::Move& request = requests.emplace_back();
-    request.set_handle(move.handle.value());
-    request.set_from_server_id(move.from->id);
-    request.set_to_server_id(move.to->id);
-    involved.insert({move.from, move.to});
-    absl::MutexLock lock(&shared_.mu);
-    for (const ServerIndex holder : shared_.chunks.HoldersOf(move.handle)) {
-      involved.insert(connection_.relay->FindByIndex(holder));  // may have to verify its replica
-    }
-  }
-  absl::Notification answered;
-  std::vector<client::MoveOutcome> answers;
-  std::thread caller([&] {
-    answers = connection_.client->MoveReplicas(requests, MovesTimeout(requests.size()));
-    answered.Notify();
-  });
-  PollUntil(involved, [&] { return answered.HasBeenNotified(); });
-  caller.join();
-
-  std::vector<KnownMove> made;
-  std::set<RelayedServer*> sources;
-  for (size_t i = 0; i < moves.size(); ++i) {
-    MoveOutcome outcome{answers[i].status, answers[i].bytes_copied};
-    if (outcome.status.ok()) {
-      made.push_back(moves[i]);
-      sources.insert(moves[i].from);
+  absl::StatusOr<KnownMove> Find(const ChunkMove& move) {
+    KnownMove known;
+    {
       absl::MutexLock lock(&shared_.mu);
-      shared_.chunks.OnMovedAway(moves[i].from->index, moves[i].handle);
-    } else {
-      outcome.status = WithNames(outcome.status, moves[i]);
+      const auto handle = shared_.chunks.Find(move.chunk);
+      if (!handle.has_value()) {
+        return MakeError(v1::REASON_CHUNK_NOT_FOUND, absl::StrCat("no chunk ", move.chunk));
+      }
+      known.handle = *handle;
     }
-    (*outcomes)[moves[i].position] = std::move(outcome);
+    known.from = connection_.relay->Find(move.from);
+    known.to = connection_.relay->Find(move.to);
+    if (known.from == nullptr || known.to == nullptr) {
+      return MakeError(v1::REASON_UNKNOWN_SERVER,
+                       absl::StrCat("no server ", known.from == nullptr ? move.from : move.to));
+    }
+    return known;
   }
-  const SteadyTime end = RealClock().SteadyNow() + kSourceDeleteTimeout;
-  // Polls all of them: the others must verify their replicas before the sources may delete theirs.
-  PollUntil(involved, [&] {
-    if (RealClock().SteadyNow() >= end) {
-      return true;
+
+  void RunMoves(absl::Span<const KnownMove> moves, std::vector<MoveOutcome>* outcomes) {
+    std::vector<v1::MoveReplicasRequest::Move> requests;
+    std::set<RelayedServer*> involved;
+    for (const KnownMove& move : moves) {
+      v1::MoveReplicasRequest::Move& request = requests.emplace_back();
+      request.set_handle(move.handle.value());
+      request.set_from_server_id(move.from->id);
+      request.set_to_server_id(move.to->id);
+      involved.insert({move.from, move.to});
+      absl::MutexLock lock(&shared_.mu);
+      for (const ServerIndex holder : shared_.chunks.HoldersOf(move.handle)) {
+        involved.insert(connection_.relay->FindByIndex(holder));  // may have to verify its replica
+      }
     }
-    absl::MutexLock lock(&shared_.mu);
-    return std::none_of(made.begin(), made.end(), [&](const KnownMove& move) {
-      shared_.mu.AssertHeld();
-      return shared_.chunks.Holds(move.from->index, move.handle);
+    absl::Notification answered;
+    std::vector<client::MoveOutcome> answers;
+    std::thread caller([&] {
+      answers = connection_.client->MoveReplicas(requests, MovesTimeout(requests.size()));
+      answered.Notify();
     });
-  });
-  for (RelayedServer* const source : sources) {
-    runner_->WaitForDeletes(*source, kSourceDeleteTimeout);
-  }
-}
+    PollUntil(involved, [&] { return answered.HasBeenNotified(); });
+    caller.join();
 
-template <typename Done>
-void EmbeddedBackend::PollUntil(const std::set<RelayedServer*>& servers, Done done) {
-  absl::Duration pause = kPauseMin;
-  SteadyTime last_beat = RealClock().SteadyNow();
-  while (!done()) {
-    bool got_commands = false;
-    // The servers' senders may be waiting for this very move: their heartbeats do not come.
-    const bool beat = RealClock().SteadyNow() - last_beat >= options_.heartbeat_interval / 2;
-    last_beat = beat ? RealClock().SteadyNow() : last_beat;
-    for (RelayedServer* const server : servers) {
-      if (beat) {
-        connection_.relay->Touch(*server);
+    std::vector<KnownMove> made;
+    std::set<RelayedServer*> sources;
+    for (size_t i = 0; i < moves.size(); ++i) {
+      MoveOutcome outcome{answers[i].status, answers[i].bytes_copied};
+      if (outcome.status.ok()) {
+        made.push_back(moves[i]);
+        sources.insert(moves[i].from);
+        absl::MutexLock lock(&shared_.mu);
+        shared_.chunks.OnMovedAway(moves[i].from->index, moves[i].handle);
+      } else {
+        outcome.status = WithNames(outcome.status, moves[i]);
       }
-      auto commands = connection_.relay->Poll(*server);
-      if (commands.ok() && !commands->empty()) {
-        got_commands = true;
-        runner_->Run(*server, *std::move(commands));
-      }
+      (*outcomes)[moves[i].position] = std::move(outcome);
     }
-    pause = got_commands ? kPauseMin : std::min(pause * 3 / 2, kPauseMax);
-    client::RealPacer().Wait(pause, nullptr);
+    const SteadyTime end = RealClock().SteadyNow() + kSourceDeleteTimeout;
+    // Polls all of them: the others must verify their replicas before the sources may delete theirs.
+    PollUntil(involved, [&] {
+      if (RealClock().SteadyNow() >= end) {
+        return true;
+      }
+      absl::MutexLock lock(&shared_.mu);
+      return std::none_of(made.begin(), made.end(), [&](const KnownMove& move) {
+        shared_.mu.AssertHeld();
+        return shared_.chunks.Holds(move.from->index, move.handle);
+      });
+    });
+    for (RelayedServer* const source : sources) {
+      runner_->WaitForDeletes(*source, kSourceDeleteTimeout);
+    }
   }
-}
 
-// The masters' errors name handles and ids; messages know names.
-absl::Status EmbeddedBackend::WithNames(const absl::Status& status, const KnownMove& move) {
-  std::string chunk;
-  {
-    absl::MutexLock lock(&shared_.mu);
-    chunk = shared_.chunks.NameOf(move.handle);
+  // Fetches and carries out commands of these servers, and keeps them alive, until `done`.
+  template <typename Done>
+  void PollUntil(const std::set<RelayedServer*>& servers, Done done) {
+    absl::Duration pause = kPauseMin;
+    SteadyTime last_beat = RealClock().SteadyNow();
+    while (!done()) {
+      bool got_commands = false;
+      // The servers' senders may be waiting for this very move: their heartbeats do not come.
+      const bool beat = RealClock().SteadyNow() - last_beat >= options_.heartbeat_interval / 2;
+      last_beat = beat ? RealClock().SteadyNow() : last_beat;
+      for (RelayedServer* const server : servers) {
+        if (beat) {
+          connection_.relay->Touch(*server);
+        }
+        auto commands = connection_.relay->Poll(*server);
+        if (commands.ok() && !commands->empty()) {
+          got_commands = true;
+          runner_->Run(*server, *std::move(commands));
+        }
+      }
+      pause = got_commands ? kPauseMin : std::min(pause * 3 / 2, kPauseMax);
+      client::RealPacer().Wait(pause, nullptr);
+    }
   }
-  const std::string text = absl::StrReplaceAll(status.message(), {{move.handle.ToString(), chunk},
-                                                                  {move.from->id, move.from->name},
-                                                                  {move.to->id, move.to->name}});
-  const auto detail = DetailOf(status);
-  return detail.has_value() ? MakeError(*detail, text) : absl::Status(status.code(), text);
+
+  // The masters' errors name handles and ids; messages know names.
+  absl::Status WithNames(const absl::Status& status, const KnownMove& move) {
+    std::string chunk;
+    {
+      absl::MutexLock lock(&shared_.mu);
+      chunk = shared_.chunks.NameOf(move.handle);
+    }
+    const std::string text =
+        absl::StrReplaceAll(status.message(), {{move.handle.ToString(), chunk},
+                                               {move.from->id, move.from->name},
+                                               {move.to->id, move.to->name}});
+    const auto detail = DetailOf(status);
+    return detail.has_value() ? MakeError(*detail, text) : absl::Status(status.code(), text);
+  }
+
+  const EmbeddedBackendOptions options_;
+  std::unique_ptr<ScratchFolder> scratch_;
+  UnsyncedFileSystem fs_{PosixFileSystem()};
+  std::unique_ptr<EmbeddedCluster> cluster_;
+  Connection connection_;
+  std::unique_ptr<ChunkAdopter> adopter_;
+  SharedChunks shared_;
+  ReportedUsage usage_;
+  std::unique_ptr<CommandRunner> runner_;
+  std::unique_ptr<ConfigGroup> config_group_;
+  int config_group_starts_ = 0;
+  bool had_heartbeat_ = false;  // in this session
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ClusterBackend>> MakeEmbeddedBackend(
+    const EmbeddedBackendOptions& options) {
+  return EmbeddedBackend::Start(options);
 }
 
 namespace {

@@ -36,38 +36,6 @@ absl::StatusOr<BalanceReport> ClientBackend::CheckBalance() {
   return BalanceOf(response);
 }
 
-absl::StatusOr<std::string> ClientBackend::Read(const std::string& key) {
-  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
-  return cluster->values->Read(key);
-}
-
-absl::Status ClientBackend::Write(const std::string& key, const std::string& value) {
-  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
-  return cluster->values->Write(key, value);
-}
-
-absl::Status ClientBackend::CompareAndSet(const std::string& key, const std::string& from,
-                                          const std::string& to) {
-  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
-  return cluster->values->CompareAndSet(key, from, to);
-}
-
-absl::StatusOr<std::vector<std::string>> ClientBackend::AddServer(const std::string& server,
-                                                                  std::optional<double> weight) {
-  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
-  return cluster->pool->AddServer(server, weight);
-}
-
-absl::StatusOr<std::vector<std::string>> ClientBackend::RemoveServer(const std::string& server) {
-  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
-  return cluster->pool->RemoveServer(server);
-}
-
-absl::StatusOr<std::vector<std::string>> ClientBackend::Route(const std::string& key) {
-  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
-  return cluster->pool->Route(key);
-}
-
 namespace {
 
 constexpr uint32_t kAllServers = 10'000;  // a pool has no more
@@ -82,39 +50,43 @@ std::vector<std::string> NamesOf(const v1::Pool& pool) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<std::string>> ServerPool::AddServer(const std::string& server,
-                                                               std::optional<double> weight) {
+absl::StatusOr<std::vector<std::string>> ClientBackend::AddServer(const std::string& server,
+                                                                  std::optional<double> weight) {
+  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
+  ShardctlClient& controller = cluster->client->controller();
   v1::PutPoolServerRequest put;
   put.set_pool(pool_);
   put.set_id(server);
   if (weight.has_value()) {
     put.set_weight(*weight);
   }
-  auto answer = controller_.PutPoolServer(put);
+  auto answer = controller.PutPoolServer(put);
   if (ReasonOf(answer.status()) == v1::REASON_POOL_NOT_FOUND) {
     v1::CreatePoolRequest create;
     create.set_name(pool_);
-    RETURN_IF_ERROR(controller_.CreatePool(create).status());
-    answer = controller_.PutPoolServer(put);
+    RETURN_IF_ERROR(controller.CreatePool(create).status());
+    answer = controller.PutPoolServer(put);
   }
   RETURN_IF_ERROR(answer.status());
   return NamesOf(answer->pool());
 }
 
-absl::StatusOr<std::vector<std::string>> ServerPool::RemoveServer(const std::string& server) {
+absl::StatusOr<std::vector<std::string>> ClientBackend::RemoveServer(const std::string& server) {
+  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
   v1::RemovePoolServerRequest remove;
   remove.set_pool(pool_);
   remove.set_id(server);
-  ASSIGN_OR_RETURN(const auto answer, controller_.RemovePoolServer(remove));
+  ASSIGN_OR_RETURN(const auto answer, cluster->client->controller().RemovePoolServer(remove));
   return NamesOf(answer.pool());
 }
 
-absl::StatusOr<std::vector<std::string>> ServerPool::Route(const std::string& key) {
+absl::StatusOr<std::vector<std::string>> ClientBackend::Route(const std::string& key) {
+  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
   v1::RouteRequest route;
   route.set_pool(pool_);
   route.set_key(key);
   route.set_count(kAllServers);
-  const auto answer = controller_.Route(route);
+  const auto answer = cluster->client->controller().Route(route);
   if (ReasonOf(answer.status()) == v1::REASON_POOL_NOT_FOUND) {
     return std::vector<std::string>();
   }
@@ -129,17 +101,18 @@ constexpr uint64_t kReadBytesMax = MiB(16);
 
 }  // namespace
 
-absl::Status ValueStore::CheckKey(const std::string& key) const {
-  return !options_.reserved_prefix.empty() && absl::StartsWith(key, options_.reserved_prefix)
+absl::Status ClientBackend::CheckKey(const std::string& key) const {
+  return !values_.reserved_prefix.empty() && absl::StartsWith(key, values_.reserved_prefix)
              ? InvalidArgument("keys that begin with U+10FFFF are reserved")
              : absl::OkStatus();
 }
 
-absl::StatusOr<ValueStore::VersionedValue> ValueStore::Get(const std::string& key) {
+absl::StatusOr<ClientBackend::VersionedValue> ClientBackend::Get(const std::string& key) {
+  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
   RETURN_IF_ERROR(CheckKey(key));
   VersionedValue found;
   const std::unique_ptr<client::Sink> sink = client::MakeStringSink(&found.value, kReadBytesMax);
-  const auto result = client_.Get(key, *sink, client::GetOptions());
+  const auto result = cluster->client->Get(key, *sink, client::GetOptions());
   if (absl::IsResourceExhausted(result.status()) &&
       ReasonOf(result.status()) == v1::REASON_UNSPECIFIED) {
     return InvalidArgument(absl::StrCat("the object is longer than ", FormatBytes(kReadBytesMax)));
@@ -152,30 +125,31 @@ absl::StatusOr<ValueStore::VersionedValue> ValueStore::Get(const std::string& ke
   return found;
 }
 
-absl::Status ValueStore::Put(const std::string& key, const std::string& value,
-                             std::optional<uint64_t> generation) {
+absl::Status ClientBackend::Put(const std::string& key, const std::string& value,
+                                std::optional<uint64_t> generation) {
+  ASSIGN_OR_RETURN(Connection* const cluster, Connect());
   RETURN_IF_ERROR(CheckKey(key));
-  if (options_.value_bytes_max.has_value() && value.size() > *options_.value_bytes_max) {
+  if (values_.value_bytes_max.has_value() && value.size() > *values_.value_bytes_max) {
     return InvalidArgument(absl::StrCat("the value has ", value.size(), " bytes; at most ",
-                                        *options_.value_bytes_max, " are allowed"));
+                                        *values_.value_bytes_max, " are allowed"));
   }
   client::PutOptions put;
   put.if_generation_match = generation;
   const std::unique_ptr<client::Source> source = client::MakeStringSource(value);
-  return client_.Put(key, *source, put).status();
+  return cluster->client->Put(key, *source, put).status();
 }
 
-absl::StatusOr<std::string> ValueStore::Read(const std::string& key) {
+absl::StatusOr<std::string> ClientBackend::Read(const std::string& key) {
   ASSIGN_OR_RETURN(VersionedValue found, Get(key));
   return std::move(found.value);
 }
 
-absl::Status ValueStore::Write(const std::string& key, const std::string& value) {
+absl::Status ClientBackend::Write(const std::string& key, const std::string& value) {
   return Put(key, value, std::nullopt);
 }
 
-absl::Status ValueStore::CompareAndSet(const std::string& key, const std::string& from,
-                                       const std::string& to) {
+absl::Status ClientBackend::CompareAndSet(const std::string& key, const std::string& from,
+                                          const std::string& to) {
   while (true) {
     ASSIGN_OR_RETURN(const VersionedValue found, Get(key));
     if (found.value != from) {

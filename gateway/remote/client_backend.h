@@ -19,30 +19,6 @@
 
 namespace ballast::gateway {
 
-// The routing pool of the messages add_server, remove_server and get_server: one of the cluster's
-// pools, made when the first server is added. The Pools service and whoever follows the
-// specification (docs/reference/clients.md#route-keys-in-a-pool) route keys in the same way.
-//
-// Concurrency: one call at a time; calls block. Ownership: `controller` outlives it.
-// Failure: the shard controller's errors. NOT_FOUND: no such server.
-class ServerPool {
- public:
-  ServerPool(ShardctlClient& controller, std::string pool)
-      : controller_(controller), pool_(std::move(pool)) {}
-
-  // A server that is there already keeps its weight unless one is given. Both return the servers
-  // after the change.
-  absl::StatusOr<std::vector<std::string>> AddServer(const std::string& server,
-                                                     std::optional<double> weight);
-  absl::StatusOr<std::vector<std::string>> RemoveServer(const std::string& server);
-  // In the order of preference for the key; empty if there are none.
-  absl::StatusOr<std::vector<std::string>> Route(const std::string& key);
-
- private:
-  ShardctlClient& controller_;
-  const std::string pool_;
-};
-
 struct ValueStoreOptions {
   // Keys that begin with this are INVALID_ARGUMENT: they have another use. Empty: all keys are good.
   std::string reserved_prefix;
@@ -50,39 +26,17 @@ struct ValueStoreOptions {
   std::optional<uint64_t> value_bytes_max;
 };
 
-// The values of read, write and cas messages: objects of the cluster, through the client library.
-//
-// Guarantees: each key is linearizable. A write that failed with OUTCOME_UNKNOWN may have
-// happened; any other error means that nothing did.
-// Concurrency: thread-safe; calls block. Ownership: `client` outlives it.
-// Failure, besides the client's: as ClusterBackend says of Read, Write and CompareAndSet;
-// INVALID_ARGUMENT for an object that is no text or too long for a message.
-class ValueStore {
- public:
-  ValueStore(client::Client& client, ValueStoreOptions options)
-      : client_(client), options_(std::move(options)) {}
-
-  absl::StatusOr<std::string> Read(const std::string& key);
-  absl::Status Write(const std::string& key, const std::string& value);
-  absl::Status CompareAndSet(const std::string& key, const std::string& from,
-                             const std::string& to);
-
- private:
-  struct VersionedValue {
-    std::string value;
-    uint64_t generation = 0;
-  };
-  absl::Status CheckKey(const std::string& key) const;
-  absl::StatusOr<VersionedValue> Get(const std::string& key);
-  absl::Status Put(const std::string& key, const std::string& value,
-                   std::optional<uint64_t> generation);
-
-  client::Client& client_;
-  const ValueStoreOptions options_;
-};
-
 // What both kinds of backend do in the same way, by RPCs to a cluster that runs: lists of servers,
 // values and the pool. Heartbeats, moves and configurations are left to them.
+//
+// The values of read, write and cas messages are objects of the cluster. Each key is linearizable.
+// A write that failed with OUTCOME_UNKNOWN may have happened; any other error means that nothing did.
+// INVALID_ARGUMENT for an object that is no text or too long for a message.
+//
+// The routing pool of add_server, remove_server and get_server is one of the cluster's pools, made
+// when the first server is added. The Pools service and whoever follows the specification
+// (docs/reference/clients.md#route-keys-in-a-pool) route keys in the same way. A server that is there
+// already keeps its weight unless one is given. NOT_FOUND: no such server.
 class ClientBackend : public ClusterBackend {
  public:
   absl::StatusOr<std::vector<ServerRow>> Servers() override;
@@ -100,11 +54,26 @@ class ClientBackend : public ClusterBackend {
   struct Connection {
     std::unique_ptr<client::Client> client;
     std::unique_ptr<HeartbeatRelay> relay;
-    std::unique_ptr<ValueStore> values;
-    std::unique_ptr<ServerPool> pool;
   };
+
+  ClientBackend(ValueStoreOptions values, std::string pool)
+      : values_(std::move(values)), pool_(std::move(pool)) {}
   // The connection, which then lives as long as the backend. An error: there is none yet.
   virtual absl::StatusOr<Connection*> Connect() = 0;
+
+ private:
+  struct VersionedValue {
+    std::string value;
+    uint64_t generation = 0;
+  };
+
+  absl::Status CheckKey(const std::string& key) const;
+  absl::StatusOr<VersionedValue> Get(const std::string& key);
+  absl::Status Put(const std::string& key, const std::string& value,
+                   std::optional<uint64_t> generation);
+
+  const ValueStoreOptions values_;
+  const std::string pool_;
 };
 
 // All chunk servers, as the first group's leader sees them. Fails like the client's reads.

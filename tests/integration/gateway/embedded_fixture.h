@@ -11,6 +11,7 @@
 #include "absl/time/clock.h"
 #include "common/base/byte_units.h"
 #include "common/env/files/file_system.h"
+#include "gateway/cluster_backend.h"
 #include "gateway/embedded/embedded_backend.h"
 #include "gateway/embedded/scratch_folder.h"
 #include "gmock/gmock.h"
@@ -33,7 +34,7 @@ class EmbeddedTest : public ::testing::Test {
     ASSERT_OK_AND_ASSIGN(parent_, ScratchFolder::Make(::testing::TempDir()));
     options_.folder = JoinPath(parent_->path(), "below");
     ASSERT_OK(PosixFileSystem().CreateDir(options_.folder));
-    ASSERT_OK_AND_ASSIGN(backend_, EmbeddedBackend::Start(options_));
+    ASSERT_OK_AND_ASSIGN(backend_, MakeEmbeddedBackend(options_));
   }
 
   absl::StatusOr<HeartbeatCommands> Beat(const std::string& server, std::vector<std::string> chunks,
@@ -84,7 +85,7 @@ class EmbeddedTest : public ::testing::Test {
 
   std::unique_ptr<ScratchFolder> parent_;
   EmbeddedBackendOptions options_;
-  std::unique_ptr<EmbeddedBackend> backend_;
+  std::unique_ptr<ClusterBackend> backend_;
 };
 
 }  // namespace ballast::gateway::testing

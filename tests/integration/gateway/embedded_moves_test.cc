@@ -193,7 +193,7 @@ TEST_F(ShortWindowTest, NobodyDiesWhoTakesPartInAMoveLongerThanItsWindow) {
   for (int retry = 0; retry < 3 && !std::all_of(outcomes.begin(), outcomes.end(), moved); ++retry) {
     options_.heartbeat_interval *= 2;
     backend_.reset();
-    ASSERT_OK_AND_ASSIGN(backend_, EmbeddedBackend::Start(options_));
+    ASSERT_OK_AND_ASSIGN(backend_, MakeEmbeddedBackend(options_));
     const absl::Time begin = absl::Now();
     ASSERT_OK_AND_ASSIGN(outcomes, backend_->Move(moves));
     if (std::all_of(outcomes.begin(), outcomes.end(), moved)) {

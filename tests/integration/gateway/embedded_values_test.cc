@@ -120,9 +120,9 @@ TEST_F(EmbeddedValuesTest, AGroupThatCouldNotStartIsBegunAnewByTheNextConfigurat
 
 TEST_F(EmbeddedValuesTest, ChunksOfImpossibleLengthAreRefusedAtTheStart) {
   options_.chunk_bytes = MiB(64) + 1;
-  EXPECT_THAT(EmbeddedBackend::Start(options_), StatusIs(absl::StatusCode::kInvalidArgument));
+  EXPECT_THAT(MakeEmbeddedBackend(options_), StatusIs(absl::StatusCode::kInvalidArgument));
   options_.chunk_bytes = 0;
-  EXPECT_THAT(EmbeddedBackend::Start(options_), StatusIs(absl::StatusCode::kInvalidArgument));
+  EXPECT_THAT(MakeEmbeddedBackend(options_), StatusIs(absl::StatusCode::kInvalidArgument));
 }
 
 }  // namespace

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The gateway's backend over a cluster that is not its own, with real chunk servers.
-#include "gateway/remote/remote_backend.h"
-
 #include <algorithm>
 #include <functional>
 #include <memory>
@@ -11,6 +9,7 @@
 #include "absl/time/clock.h"
 #include "client/client.h"
 #include "common/base/byte_units.h"
+#include "gateway/cluster_backend.h"
 #include "gateway/embedded/embedded_backend.h"
 #include "gateway/embedded/scratch_folder.h"
 #include "gateway/remote/cluster_views.h"
