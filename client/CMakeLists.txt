@@ -26,7 +26,7 @@ if(BALLAST_GRPC)
     SOURCES
       connect.cc credentials.cc
       admin/health_check.cc
-      chunk/chunk_io.cc chunk/chunk_route.cc chunk/in_process_transport.cc chunk/local_io.cc
+      chunk/chunk_route.cc chunk/in_process_transport.cc chunk/local_io.cc
       chunk/network_transport.cc chunk/range_receiver.cc chunk/small_writes.cc chunk/transport_selector.cc
       health/stop_evidence.cc
       master/group_leader.cc master/grpc_master_api.cc

@@ -9,7 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/chunk/chunk_io.h"
+#include "client/chunk/transport_selector.h"
 #include "client/client_state.h"
 #include "client/credentials.h"
 #include "client/master/group_leader.h"
@@ -81,8 +81,8 @@ class ChunkIoTransport final : public ChunkTransport {
   bool IsLocal(const v1::ReplicaLocation& server) override { return reads_.IsLocal(server); }
 
  private:
-  ChunkIo writes_;
-  ChunkIo reads_;
+  TransportSelector writes_;
+  TransportSelector reads_;
 };
 
 // Calls to a master in this process. They are not gathered: that costs more than such a call.

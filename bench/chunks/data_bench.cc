@@ -28,11 +28,12 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "bench/common/raw_reference.h"
-#include "client/chunk/chunk_io.h"
+#include "client/chunk/transport_selector.h"
 #include "common/base/check.h"
 #include "common/base/rng.h"
 #include "common/cli/command_line.h"
 #include "common/rpc/bulk/bulk_channel.h"
+#include "common/rpc/server/server_call.h"
 
 namespace ballast::bench {
 namespace {
@@ -155,7 +156,7 @@ int RunOurClient(const Options& options) {
   client::ChunkIoOptions io_options;
   io_options.cluster_id = kCluster;
   io_options.message_bytes = options.message_bytes;
-  client::ChunkIo io(io_options);
+  client::TransportSelector io(io_options);
   const int source = open(options.source.c_str(), O_RDONLY | O_CLOEXEC);
   return RunStreams(options, [&](uint32_t, uint64_t chunk, uint64_t bytes) {
     const ChunkHandle handle(ShardId(1), chunk + 1);
@@ -314,12 +315,11 @@ class Side {
         std::vector<std::string>{options_.chunkserver, "run", "--folder", folder, "--listen",
                                  absl::StrCat("127.0.0.1:", port), "--shardctl", "127.0.0.1:1"}));
     const std::string address = absl::StrCat("127.0.0.1:", port);
-    client::ChunkIoOptions io_options;
-    io_options.cluster_id = kCluster;
-    client::ChunkIo io(io_options);
+    ChannelPool channels;
     const double give_up = Now() + 20;
     while (true) {
-      const auto status = io.ServerStatus(address, absl::Seconds(1));
+      const auto status = CallServer<v1::GetServerStatusResponse>(
+          *channels.Get(address), kCluster, v1::GetServerStatusRequest(), absl::Seconds(1));
       if (status.ok() && !status->loading()) {
         break;
       }

@@ -2,6 +2,7 @@
 #include "client/admin/member_status.h"
 
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -194,13 +195,9 @@ std::vector<ControllerStatus> AskControllers(MasterApi& api, const std::vector<s
 
 std::vector<absl::Span<const MemberStatus>> ByGroup(const std::vector<MemberStatus>& members) {
   std::vector<absl::Span<const MemberStatus>> groups;
-  for (size_t begin = 0; begin < members.size();) {
-    size_t end = begin;
-    while (end < members.size() && members[end].group == members[begin].group) {
-      ++end;
-    }
-    groups.push_back(absl::MakeSpan(members).subspan(begin, end - begin));
-    begin = end;
+  const auto same_group = [](const auto& a, const auto& b) { return a.group == b.group; };
+  for (const auto group : std::views::chunk_by(members, same_group)) {
+    groups.emplace_back(&group.front(), group.size());
   }
   return groups;
 }

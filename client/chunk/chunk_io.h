@@ -22,8 +22,6 @@
 
 namespace ballast::client {
 
-class ChunkUpload;
-
 struct ChunkIoOptions {
   // Sent with every call; a server of another cluster answers WRONG_CLUSTER. Empty: not sent.
   std::string cluster_id;
@@ -137,66 +135,6 @@ struct ChunkReadResult {
   uint64_t delivered_bytes = 0;
   // CRC32C of the delivered bytes: for a whole chunk, to be compared with the chunk table's.
   Crc32c crc32c;
-};
-
-// Bytes of single chunks to and from chunk servers: one chain, one range, one try. Which servers,
-// what to do after a failure and what the chunks mean are its caller's business.
-//
-// Guarantees: payload is never copied between socket and caller's buffer more than once, never
-// delivered unverified, and a stream holds at most 4 MiB, however slow the other side is.
-//
-// Concurrency: thread-safe; calls block, sources and sinks run on the calling thread. For several
-// chunks at once call from several threads; each stream has a connection of its own.
-// Failure: the statuses of chunkserver_data_service.proto, with their reasons; in addition
-// UNAVAILABLE (no connection, or lost) and DEADLINE_EXCEEDED (timeout or stall_timeout).
-class ChunkIo {
- public:
-  explicit ChunkIo(ChunkIoOptions options);
-  ~ChunkIo();  // no call may be running
-  ChunkIo(const ChunkIo&) = delete;
-  ChunkIo& operator=(const ChunkIo&) = delete;
-
-  // Writes one chunk: what `source` gives until it ends or length_hint_bytes or kChunkBytesMax are
-  // reached; no byte at all is INVALID_ARGUMENT. OK: the chunk is durable on every server of the
-  // chain. After any error the handle is spent: use a new one (and a fresh source). An error of
-  // `source` is returned as it is; then no server keeps the chunk.
-  //   UNAVAILABLE / CHAIN_FAILED: hint.server_id names the server after the first that failed
-  //   RESOURCE_EXHAUSTED / NO_SPACE: hint.server_id names the full server
-  absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request, ChunkSource source);
-
-  // As WriteChunk, for a caller that supplies the bytes in steps (chunk_upload.h).
-  absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(const ChunkWriteRequest& request);
-
-  // As WriteChunk, but each server of the chain fetches the bytes itself, side by side. `from` lacks what `request`
-  // says: handle and server. Waits while 16 others are under way.
-  //   UNAVAILABLE / COPY_FAILED: they could not get the bytes within stall_timeout, or do not know this call
-  absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
-                                             const v1::CopyChunkRequest& from);
-
-  // Makes the calls side by side, and returns their responses in order. A call fails as soon as its server is found
-  // silent or its disk has stalled. Its handles are spent then.
-  std::vector<absl::StatusOr<v1::LinkChunksResponse>> LinkChunks(absl::Span<const LinkCall> calls);
-
-  // Reads a range into `sink`. On failure what was delivered so far is right and counted.
-  //   NOT_FOUND / CHUNK_NOT_FOUND, DATA_LOSS / CHECKSUM_MISMATCH: try another replica
-  //   OUT_OF_RANGE / OUT_OF_RANGE: offset at or past the end
-  ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink);
-
-  // Whether the server's chunks are read and written without the network.
-  bool IsLocal(const v1::ReplicaLocation& server);
-
-  // Facts of a replica; with `verify` after the server has read and checked all of it.
-  absl::StatusOr<v1::StatChunkResponse> StatChunk(const v1::ReplicaLocation& replica,
-                                                  ChunkHandle handle, bool verify,
-                                                  absl::Duration timeout);
-
-  // The server at `address`.
-  absl::StatusOr<v1::GetServerStatusResponse> ServerStatus(const std::string& address,
-                                                           absl::Duration timeout);
-
- private:
-  struct Impl;
-  const std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace ballast::client

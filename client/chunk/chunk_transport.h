@@ -42,7 +42,7 @@ struct ChunkPart {
   ChunkPart Slice(size_t first, size_t count) const;
 };
 
-// One chunk on its way to the servers of a request. The errors are those of ChunkIo::WriteChunk.
+// One chunk on its way to the servers of a request. The errors are those of ChunkTransport::WriteChunk.
 // Destruction cancels what has not ended. After an error nothing else may be called.
 // Concurrency: one thread at a time.
 class ChunkUpload {
@@ -76,24 +76,53 @@ class ChunkFeed {
 // Appends a part of any length, in slices of at most kBulkPayloadBytesMax.
 absl::Status AppendInSlices(ChunkUpload& upload, const ChunkPart& part);
 
-// Sends the request's `data`, or else what `source` gives, and waits: ChunkIo::WriteChunk.
+// Sends the request's `data`, or else what `source` gives, and waits: ChunkTransport::WriteChunk.
 absl::StatusOr<ChunkWriteResult> RunUpload(std::unique_ptr<ChunkUpload> upload,
                                            const ChunkWriteRequest& request, ChunkSource source);
 
-// Single tries at chunk servers: the seam between the logic of Put and Get and the bytes. The
-// contracts are ChunkIo's. Thread-safe.
+// Bytes of single chunks to and from chunk servers: one chain, one range, one try. Which servers,
+// what to do after a failure and what the chunks mean are its caller's business. It is the seam
+// between the logic of Put and Get and the bytes.
+//
+// Guarantees: payload is never copied between socket and caller's buffer more than once, never
+// delivered unverified, and a stream holds at most 4 MiB, however slow the other side is.
+//
+// Concurrency: thread-safe; calls block, sources and sinks run on the calling thread. For several
+// chunks at once call from several threads; each stream has a connection of its own.
+// Failure: the statuses of chunkserver_data_service.proto, with their reasons; in addition
+// UNAVAILABLE (no connection, or lost) and DEADLINE_EXCEEDED (timeout or stall_timeout).
 class ChunkTransport {
  public:
-  virtual ~ChunkTransport() = default;
+  virtual ~ChunkTransport() = default;  // no call may be running
+
+  // Writes one chunk: what `source` gives until it ends or length_hint_bytes or kChunkBytesMax are
+  // reached; no byte at all is INVALID_ARGUMENT. OK: the chunk is durable on every server of the
+  // chain. After any error the handle is spent: use a new one (and a fresh source). An error of
+  // `source` is returned as it is; then no server keeps the chunk.
+  //   UNAVAILABLE / CHAIN_FAILED: hint.server_id names the server after the first that failed
+  //   RESOURCE_EXHAUSTED / NO_SPACE: hint.server_id names the full server
   virtual absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,
                                                       ChunkSource source) = 0;
+
+  // As WriteChunk, but each server of the chain fetches the bytes itself, side by side. `from` lacks what `request`
+  // says: handle and server. Waits while 16 others are under way.
+  //   UNAVAILABLE / COPY_FAILED: they could not get the bytes within stall_timeout, or do not know this call
   virtual absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
                                                      const v1::CopyChunkRequest& from) = 0;
+
+  // Makes the calls side by side, and returns their responses in order. A call fails as soon as its server is found
+  // silent or its disk has stalled. Its handles are spent then.
   virtual std::vector<absl::StatusOr<v1::LinkChunksResponse>> LinkChunks(
       absl::Span<const LinkCall> calls) {
     return {calls.size(), absl::UnimplementedError("this transport makes no links")};
   }
+
+  // Reads a range into `sink`. On failure what was delivered so far is right and counted.
+  //   NOT_FOUND / CHUNK_NOT_FOUND, DATA_LOSS / CHECKSUM_MISMATCH: try another replica
+  //   OUT_OF_RANGE / OUT_OF_RANGE: offset at or past the end
   virtual ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) = 0;
+
+  // Whether the server's chunks are read and written without the network.
   virtual bool IsLocal(const v1::ReplicaLocation& /*server*/) { return false; }
   // Begins a write whose bytes follow in steps, so that one thread can run several. By default they are
   // collected for WriteChunk. The transport outlives the result.

@@ -304,11 +304,4 @@ std::unique_ptr<SharedBuffer> LocalIo::TakeSharedBuffer() {
   return buffer;
 }
 
-std::optional<absl::StatusOr<ChunkWriteResult>> LocalIo::Write(const ChunkWriteRequest& request,
-                                                               ChunkSource source) {
-  std::unique_ptr<ChunkUpload> upload = OpenWrite(request).value_or(nullptr);
-  if (upload == nullptr) return std::nullopt;
-  return RunUpload(std::move(upload), request, source);
-}
-
 }  // namespace ballast::client

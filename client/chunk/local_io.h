@@ -61,11 +61,6 @@ class LocalIo : public ChunkRoute {
   absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(const ChunkWriteRequest& request) override;
   bool IsLocal(const v1::ReplicaLocation& server) override { return IsLocal(server.address()); }
 
-  // As ChunkIo::WriteChunk, to all servers side by side; each has made the chunk durable by itself. Nothing: not all
-  // of them are on this machine, and `source` was not asked.
-  std::optional<absl::StatusOr<ChunkWriteResult>> Write(const ChunkWriteRequest& request,
-                                                        ChunkSource source);
-
   bool IsLocal(const std::string& address);
 
  private:

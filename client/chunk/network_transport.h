@@ -57,7 +57,7 @@ class ConnectionSlots {
 };
 
 // Reads and writes with the bulk transport (common/rpc/bulk/FORMATS.md). The contracts are
-// ChunkIo's. Thread-safe; `options` outlives it.
+// ChunkTransport's. Thread-safe; `options` outlives it.
 class BulkChunks {
  public:
   explicit BulkChunks(const ChunkIoOptions& options);
@@ -79,7 +79,7 @@ class BulkChunks {
 };
 
 // The streams and copies of the ChunkData service, which every chunk server has. The contracts are
-// ChunkIo's. Thread-safe; `options` and `channels` outlive it.
+// ChunkTransport's. Thread-safe; `options` and `channels` outlive it.
 class GrpcChunks {
  public:
   GrpcChunks(const ChunkIoOptions& options, BulkChannelPool& channels,

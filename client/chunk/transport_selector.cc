@@ -149,7 +149,9 @@ absl::StatusOr<ChunkWriteResult> TransportSelector::WriteChunk(const ChunkWriteR
   }
   RETURN_IF_ERROR(ValidateWrite(request));
   if (!in_process_.has_servers()) {  // the socket is cheaper than gRPC, but not than a direct call
-    if (auto written = same_host_.Write(request, source)) return *std::move(written);
+    if (std::unique_ptr<ChunkUpload> upload = same_host_.OpenWrite(request).value_or(nullptr)) {
+      return RunUpload(std::move(upload), request, source);
+    }
   }
   return WriteInBatch(request, source);
 }

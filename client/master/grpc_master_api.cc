@@ -45,10 +45,6 @@ class GrpcMasterApi final : public MasterApi {
 
 }  // namespace
 
-std::unique_ptr<MasterApi> MakeGrpcMasterApi(const std::string& cluster_id) {
-  return MakeGrpcMasterApi(cluster_id, nullptr);
-}
-
 std::unique_ptr<MasterApi> MakeGrpcMasterApi(const std::string& cluster_id, Dialer dial) {
   return std::make_unique<GrpcMasterApi>(cluster_id, std::move(dial));
 }

@@ -10,10 +10,8 @@
 namespace ballast::client {
 
 // MasterApi over gRPC: one channel a master, kept open; every call names the cluster and has a
-// deadline. `cluster_id` empty: not sent.
-std::unique_ptr<MasterApi> MakeGrpcMasterApi(const std::string& cluster_id);
-// `dial` is as in ClientOptions.
+// deadline. `cluster_id` empty: not sent. `dial` is as in ClientOptions.
 std::unique_ptr<MasterApi> MakeGrpcMasterApi(const std::string& cluster_id,
-                                             decltype(ClientOptions::dial) dial);
+                                             decltype(ClientOptions::dial) dial = nullptr);
 
 }  // namespace ballast::client

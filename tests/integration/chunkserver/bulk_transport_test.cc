@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The bulk transport between ChunkIo and a chunk server.
+// The bulk transport between TransportSelector and a chunk server.
 #include <atomic>
 #include <list>
 #include <set>
@@ -139,7 +139,7 @@ class BulkTransportTest : public ::testing::Test {
   const TestAuthority authority_{};
   TestDataServer server_;
   BulkDialer dialer_{1, kPatience};
-  client::ChunkIo io_{
+  client::TransportSelector io_{
       {.cluster_id = kCluster, .connect_timeout = kPatience, .bulk_transport = true}};
 };
 
@@ -393,7 +393,7 @@ TEST_F(BulkTransportTest, AChunkGetsAFileIfThereIsNoMemoryToPackIt) {
 
 TEST_F(BulkTransportTest, ManyWritersToSeveralServersShareFewConnections) {
   SetProcessMemoryBytes(1);
-  client::ChunkIo io(
+  client::TransportSelector io(
       {.cluster_id = kCluster, .connect_timeout = kPatience, .bulk_transport = true});
   TestDataServer other;
   BulkOnlyPort ports[] = {BulkOnlyPort(server_), BulkOnlyPort(other)};
@@ -449,7 +449,7 @@ TEST_F(BulkTransportTest, AnOlderServerIsReachedWithGrpc) {
   ExpectRoundTrip(1, server_.location());
   Secure(authority_.Issue(Role::kNode, "node"));
   server_.DisableBulk();
-  client::ChunkIo fresh(
+  client::TransportSelector fresh(
       {.cluster_id = kCluster, .connect_timeout = kPatience, .bulk_transport = true});
   EXPECT_OK(fresh.WriteChunk(RequestFor(2, server_.location()), client::StringChunkSource("")));
   server_.Stop();
@@ -466,10 +466,10 @@ TEST_F(BulkTransportTest, OneChunkGoesToServersOfEitherKindSideBySide) {
                             const WriteDone& done) {
     return id == own.id() && own.service().WriteOwnChunk(own.store(), chunk, done);
   };
-  client::ChunkIo io({.cluster_id = kCluster,
-                      .connect_timeout = kPatience,
-                      .own_servers = &servers,
-                      .bulk_transport = true});
+  client::TransportSelector io({.cluster_id = kCluster,
+                                .connect_timeout = kPatience,
+                                .own_servers = &servers,
+                                .bulk_transport = true});
   client::ChunkWriteRequest request = RequestFor(1, port.location());
   request.chain = {port.location(), own.location(), older.location()};
   request.chain[1].set_address("127.0.0.1:0");  // the network cannot reach it

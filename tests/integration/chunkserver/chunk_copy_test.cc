@@ -148,7 +148,7 @@ TEST_F(ChunkCopyTest, ReadersThatTakeNothingHoldUpNoCopy) {
     readers.emplace_back([&] {
       client::ChunkIoOptions options;
       options.cluster_id = kCluster;
-      client::ChunkIo io(options);
+      client::TransportSelector io(options);
       bool first = true;
       io.ReadChunk({.handle = large, .replica = source.location()}, [&](absl::string_view) {
         if (std::exchange(first, false)) {

@@ -7,13 +7,17 @@
 #include <string>
 #include <vector>
 
-#include "client/chunk/chunk_io.h"
+#include "client/chunk/transport_selector.h"
 #include "common/base/check.h"
 #include "common/base/rng.h"
+#include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/rpc/bulk/bulk_channel.h"
+#include "common/rpc/channel_pool.h"
 #include "common/rpc/server/grpc_server.h"
+#include "common/rpc/status_bridge.h"
 #include "gtest/gtest.h"
+#include "protos/chunkserver_data_service.grpc.pb.h"
 #include "services/chunkserver/rpc/chunk_data_service.h"
 #include "services/chunkserver/store/recovery.h"
 #include "services/chunkserver/store/server_identity.h"
@@ -22,6 +26,33 @@
 namespace ballast::chunkserver {
 
 inline constexpr char kCluster[] = "6f1c0c52-7b0e-4d0a-9a53-0d2b1f7c8e11";
+
+// Facts of a replica; with `verify` after the server has read and checked all of it.
+inline absl::StatusOr<v1::StatChunkResponse> AskStatChunk(const v1::ReplicaLocation& replica,
+                                                          ChunkHandle handle, bool verify,
+                                                          absl::Duration timeout) {
+  grpc::ClientContext context;
+  PrepareContext(context, kCluster, timeout);
+  v1::StatChunkRequest request;
+  request.set_handle(handle.value());
+  request.set_server_id(replica.server_id());
+  request.set_verify(verify);
+  v1::StatChunkResponse response;
+  RETURN_IF_ERROR(FromGrpc(v1::ChunkData::NewStub(MakeChannel(replica.address()))
+                               ->StatChunk(&context, request, &response)));
+  return response;
+}
+
+inline absl::StatusOr<v1::GetServerStatusResponse> AskServerStatus(
+    const std::string& address, absl::Duration timeout, const std::string& cluster_id = kCluster) {
+  grpc::ClientContext context;
+  PrepareContext(context, cluster_id, timeout);
+  v1::GetServerStatusResponse response;
+  RETURN_IF_ERROR(
+      FromGrpc(v1::ChunkData::NewStub(MakeChannel(address))
+                   ->GetServerStatus(&context, v1::GetServerStatusRequest(), &response)));
+  return response;
+}
 
 inline std::string RandomBytes(size_t bytes, uint64_t seed) {
   uint64_t word = Rng(seed).Next() | 1;

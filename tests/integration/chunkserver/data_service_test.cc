@@ -18,13 +18,13 @@
 namespace ballast::chunkserver {
 namespace {
 
-using ::ballast::client::ChunkIo;
 using ::ballast::client::ChunkIoOptions;
 using ::ballast::client::ChunkReadRequest;
 using ::ballast::client::ChunkReadResult;
 using ::ballast::client::ChunkWriteRequest;
 using ::ballast::client::ChunkWriteResult;
 using ::ballast::client::StringChunkSource;
+using ::ballast::client::TransportSelector;
 using ::ballast::testing::HasReason;
 using ::ballast::testing::MemFileSystem;
 using ::ballast::testing::StatusIs;
@@ -71,7 +71,7 @@ class DataServiceTest : public ::testing::Test {
   }
 
   const ChunkHandle kHandle{ShardId(3), 17};
-  ChunkIo io_{IoOptions()};
+  TransportSelector io_{IoOptions()};
 };
 
 TEST_F(DataServiceTest, AChainStoresTheChunkOnEveryServer) {
@@ -240,7 +240,7 @@ TEST_F(DataServiceTest, AFlippedByteOnDiskIsNeverDelivered) {
   EXPECT_LE(got.data.size(), MiB(2));
   EXPECT_TRUE(got.data == data.substr(0, got.data.size()));
   EXPECT_EQ(a.store().Usage().corrupt_count, 1u);
-  EXPECT_THAT(io_.StatChunk(a.location(), kHandle, false, absl::Seconds(5)),
+  EXPECT_THAT(AskStatChunk(a.location(), kHandle, false, absl::Seconds(5)),
               HasReason(v1::REASON_CHECKSUM_MISMATCH));
 }
 
@@ -249,11 +249,11 @@ TEST_F(DataServiceTest, StatTellsLengthAndChecksumAndCanVerify) {
   const std::string data = RandomBytes(100000, 1);
   ASSERT_OK(Write({&a}, kHandle, data));
   ASSERT_OK_AND_ASSIGN(const v1::StatChunkResponse stat,
-                       io_.StatChunk(a.location(), kHandle, true, absl::Seconds(5)));
+                       AskStatChunk(a.location(), kHandle, true, absl::Seconds(5)));
   EXPECT_EQ(stat.length_bytes(), data.size());
   EXPECT_EQ(stat.crc32c(), ComputeCrc32c(data).value);
   EXPECT_TRUE(stat.verified());
-  EXPECT_THAT(io_.StatChunk(a.location(), ChunkHandle(1), false, absl::Seconds(5)),
+  EXPECT_THAT(AskStatChunk(a.location(), ChunkHandle(1), false, absl::Seconds(5)),
               HasReason(v1::REASON_CHUNK_NOT_FOUND));
 }
 
@@ -278,7 +278,7 @@ TEST_F(DataServiceTest, RefusesOtherClustersServersAndEndlessStreams) {
   ASSERT_OK(Write({&a}, kHandle, "x"));
   ChunkIoOptions foreign = IoOptions();
   foreign.cluster_id = "00000000-7b0e-4d0a-9a53-0d2b1f7c8e11";
-  ChunkIo io(foreign);
+  TransportSelector io(foreign);
   const auto source = [](char* out, size_t) -> absl::StatusOr<size_t> {
     *out = 'x';
     return size_t{1};
@@ -289,7 +289,8 @@ TEST_F(DataServiceTest, RefusesOtherClustersServersAndEndlessStreams) {
                            [](absl::string_view) { return absl::OkStatus(); })
                   .status,
               HasReason(v1::REASON_WRONG_CLUSTER));
-  EXPECT_THAT(io.ServerStatus(a.address(), absl::Seconds(5)), HasReason(v1::REASON_WRONG_CLUSTER));
+  EXPECT_THAT(AskServerStatus(a.address(), absl::Seconds(5), foreign.cluster_id),
+              HasReason(v1::REASON_WRONG_CLUSTER));
 
   v1::ReplicaLocation wrong = a.location();
   wrong.set_server_id(MakeUuid());
@@ -297,7 +298,7 @@ TEST_F(DataServiceTest, RefusesOtherClustersServersAndEndlessStreams) {
                             [](absl::string_view) { return absl::OkStatus(); })
                   .status,
               HasReason(v1::REASON_UNKNOWN_SERVER));
-  EXPECT_THAT(io_.StatChunk(wrong, kHandle, false, absl::Seconds(5)),
+  EXPECT_THAT(AskStatChunk(wrong, kHandle, false, absl::Seconds(5)),
               HasReason(v1::REASON_UNKNOWN_SERVER));
   EXPECT_THAT(io_.WriteChunk({.handle = ChunkHandle(3), .chain = {wrong}}, source),
               HasReason(v1::REASON_UNKNOWN_SERVER));
@@ -310,7 +311,7 @@ TEST_F(DataServiceTest, RefusesOtherClustersServersAndEndlessStreams) {
 TEST_F(DataServiceTest, AStreamThatStallsIsGivenUp) {
   ChunkIoOptions options = IoOptions();
   options.stall_timeout = absl::Milliseconds(200);
-  ChunkIo io(options);
+  TransportSelector io(options);
   MemFileSystem fs;
   TestDataServer slow(fs);
   absl::Notification given_up;
@@ -360,7 +361,7 @@ TEST_F(DataServiceTest, AConnectionLostByARestartIsReplacedUnnoticed) {
 TEST_F(DataServiceTest, StatusTellsWhoAndHowMuch) {
   TestDataServer a;
   ASSERT_OK(Write({&a}, kHandle, "x"));
-  ASSERT_OK_AND_ASSIGN(const auto status, io_.ServerStatus(a.address(), absl::Seconds(5)));
+  ASSERT_OK_AND_ASSIGN(const auto status, AskServerStatus(a.address(), absl::Seconds(5)));
   EXPECT_EQ(status.server_id(), a.id());
   EXPECT_EQ(status.chunk_count(), 1u);
   EXPECT_GT(status.capacity_bytes(), status.used_bytes());
@@ -415,7 +416,7 @@ TEST_F(DataServiceTest, StatusAsksTheDiskOnADiskThread) {
   MemFileSystem mem;
   SpaceSpy fs(mem);
   TestDataServer a(fs);
-  ASSERT_OK(io_.ServerStatus(a.address(), absl::Seconds(5)));
+  ASSERT_OK(AskServerStatus(a.address(), absl::Seconds(5)));
   EXPECT_EQ(fs.thread_name(), "disk") << "else a disk that hangs stops heartbeats";
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Several chunk servers behind one port, over real gRPC.
 #include "services/chunkserver/hosted_servers.h"
+#include "client/chunk/transport_selector.h"
 
-#include "client/chunk/chunk_io.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/status_bridge.h"
 #include "tests/integration/chunkserver/command_results.h"
@@ -11,10 +11,10 @@
 namespace ballast::chunkserver {
 namespace {
 
-using ::ballast::client::ChunkIo;
 using ::ballast::client::ChunkIoOptions;
 using ::ballast::client::ChunkReadRequest;
 using ::ballast::client::StringChunkSource;
+using ::ballast::client::TransportSelector;
 using ::ballast::testing::HasReason;
 using ::ballast::testing::StatusIs;
 
@@ -88,7 +88,7 @@ class HostedServersTest : public ::testing::Test {
   std::unique_ptr<HostedServers> servers_;
   ChannelPool channels_;
   std::unique_ptr<v1::ChunkData::Stub> stub_;
-  ChunkIo io_{ChunkIoOptions{.cluster_id = kCluster}};
+  TransportSelector io_{ChunkIoOptions{.cluster_id = kCluster}};
 };
 
 TEST_F(HostedServersTest, EachServerHoldsItsOwnChunks) {
@@ -157,9 +157,9 @@ TEST_F(HostedServersTest, RefusesIdsThatAreNotHereAndWantsOneWhenThereAreSeveral
   ASSERT_OK(servers_->AddServer(Spec(b_)));
   EXPECT_THAT(Status(""), HasReason(v1::REASON_INVALID_ARGUMENT));
   EXPECT_THAT(Read("", kHandle), HasReason(v1::REASON_INVALID_ARGUMENT));
-  EXPECT_THAT(io_.StatChunk(Location(""), kHandle, false, absl::Seconds(20)),
+  EXPECT_THAT(AskStatChunk(Location(""), kHandle, false, absl::Seconds(20)),
               HasReason(v1::REASON_INVALID_ARGUMENT));
-  EXPECT_OK(io_.StatChunk(Location(a_), kHandle, true, absl::Seconds(20)));
+  EXPECT_OK(AskStatChunk(Location(a_), kHandle, true, absl::Seconds(20)));
   EXPECT_THAT(Status(MakeUuid()), HasReason(v1::REASON_UNKNOWN_SERVER));
 }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Chunks read and written without the network: there is no server at the address, only the local socket.
 #include "services/chunkserver/rpc/local_service.h"
+#include "client/chunk/transport_selector.h"
 
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "client/chunk/chunk_io.h"
 #include "client/chunk/local_io.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 #include "tests/integration/chunkserver/fake_own_servers.h"
@@ -78,7 +78,8 @@ class LocalServiceTest : public ::testing::Test {
 
   Server one_{1};
   Server two_{2};
-  client::ChunkIo io_{{.cluster_id = kCluster, .connect_timeout = absl::Milliseconds(100)}};
+  client::TransportSelector io_{
+      {.cluster_id = kCluster, .connect_timeout = absl::Milliseconds(100)}};
 };
 
 TEST_F(LocalServiceTest, PutsNoMoreIntoADestinationThanItsLength) {
@@ -102,9 +103,9 @@ TEST_F(LocalServiceTest, WithinTheProcessItLendsWhatIsOpenAndStillThere) {
   servers.find_open = [this](const std::string& id, ChunkHandle handle) {
     return one_.service->FindOpen(id, handle);
   };
-  client::ChunkIo own({.cluster_id = kCluster,
-                       .connect_timeout = absl::Milliseconds(100),
-                       .own_servers = &servers});
+  client::TransportSelector own({.cluster_id = kCluster,
+                                 .connect_timeout = absl::Milliseconds(100),
+                                 .own_servers = &servers});
   client::ChunkReadRequest request;
   request.handle = ChunkHandle(ShardId(1), 1);
   request.replica.set_server_id(one_.id);

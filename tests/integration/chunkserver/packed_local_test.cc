@@ -2,7 +2,7 @@
 // Packed chunks on a real file system, through the transports that read a file descriptor.
 #include <unistd.h>
 
-#include "client/chunk/chunk_io.h"
+#include "client/chunk/transport_selector.h"
 #include "common/types/chunks/blocks.h"
 #include "services/chunkserver/rpc/local_service.h"
 #include "tests/integration/chunkserver/data_fixture.h"
@@ -34,7 +34,8 @@ TEST(PackedLocalTest, ClientsReadAPackedChunkFromItsContainer) {
     ASSERT_OK(writer->Prepare(bytes.size(), ComputeCrc32c(bytes)));
     ASSERT_OK(writer->Commit());
   }
-  const auto expect_read = [&](client::ChunkIo& io, uint64_t sequence, const std::string& at) {
+  const auto expect_read = [&](client::TransportSelector& io, uint64_t sequence,
+                               const std::string& at) {
     client::ChunkReadRequest request;
     request.handle = ChunkHandle(ShardId(1), sequence);
     request.replica.set_server_id(id);
@@ -45,14 +46,14 @@ TEST(PackedLocalTest, ClientsReadAPackedChunkFromItsContainer) {
     EXPECT_EQ(read.crc32c, ComputeCrc32c(RandomBytes(5001, sequence).substr(100)));
     EXPECT_OK(store.Verify(request.handle));
   };
-  client::ChunkIo by_socket({.cluster_id = kCluster});
+  client::TransportSelector by_socket({.cluster_id = kCluster});
   expect_read(by_socket, 2, address);
   // Opening one chunk has opened all in its container.
   FakeOwnServers servers;
   servers.find_open = [&](const std::string& server, ChunkHandle handle) {
     return service.FindOpen(server, handle);
   };
-  client::ChunkIo in_process({.cluster_id = kCluster, .own_servers = &servers});
+  client::TransportSelector in_process({.cluster_id = kCluster, .own_servers = &servers});
   expect_read(in_process, 3, "127.0.0.1:0");
 }
 
@@ -88,8 +89,8 @@ class OwnChunkReadTest : public ::testing::Test, public OwnChunkServers {
     request.offset_bytes = offset;
     request.timeout = timeout;
     request.upcoming = [this] { return upcoming_; };
-    return client::ChunkIo(options).ReadChunk(request,
-                                              [](absl::string_view) { return absl::OkStatus(); });
+    return client::TransportSelector(options).ReadChunk(
+        request, [](absl::string_view) { return absl::OkStatus(); });
   }
 
   bool MayHost(const std::string&) const override { return false; }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A whole chunk server over real gRPC: shard controller, masters (fake ones) and bytes.
 #include "services/chunkserver/server.h"
+#include "client/chunk/transport_selector.h"
 
 #include <algorithm>
 #include <optional>
@@ -8,7 +9,6 @@
 #include <vector>
 
 #include "absl/synchronization/notification.h"
-#include "client/chunk/chunk_io.h"
 #include "common/env/clock.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "services/shardctl/server.h"
@@ -19,9 +19,9 @@
 namespace ballast::chunkserver {
 namespace {
 
-using ::ballast::client::ChunkIo;
 using ::ballast::client::ChunkIoOptions;
 using ::ballast::client::StringChunkSource;
+using ::ballast::client::TransportSelector;
 using ::ballast::testing::HasReason;
 using ::ballast::testing::StatusIs;
 
@@ -72,7 +72,7 @@ class ServerTest : public ::testing::Test {
   absl::Status Write(absl::string_view data, ChunkHandle handle = kHandle) {
     ChunkIoOptions io_options;
     io_options.cluster_id = kCluster;
-    ChunkIo io(io_options);
+    TransportSelector io(io_options);
     v1::ReplicaLocation self;
     self.set_server_id(server_->identity().server_id());
     self.set_address(server_->address());
@@ -153,7 +153,7 @@ TEST_F(ServerTest, CopiesAChunkFromAnotherServerWhenOrdered) {
   {
     ChunkIoOptions io_options;
     io_options.cluster_id = kCluster;
-    ChunkIo io(io_options);
+    TransportSelector io(io_options);
     StringChunkSource bytes(data);
     ASSERT_OK(io.WriteChunk({.handle = kHandle, .chain = {source.location()}}, bytes));
   }
@@ -194,7 +194,7 @@ TEST_F(ServerTest, ACopyKeepsWithinTheLimitsOfTheRegistry) {
   {
     ChunkIoOptions io_options;
     io_options.cluster_id = kCluster;
-    ChunkIo io(io_options);
+    TransportSelector io(io_options);
     StringChunkSource bytes(data);
     ASSERT_OK(io.WriteChunk({.handle = kHandle, .chain = {source.location()}}, bytes));
   }
@@ -315,7 +315,7 @@ TEST_F(ServerTest, BackAfterAWeekItObeysNoOldCommandAndFindsWhatHasRotted) {
   }));
   ChunkIoOptions io_options;
   io_options.cluster_id = kCluster;
-  ChunkIo io(io_options);
+  TransportSelector io(io_options);
   client::ChunkReadRequest read;
   read.handle = rotten;
   read.replica.set_server_id(server_->identity().server_id());

@@ -2,7 +2,7 @@
 // Small chunks that are sent to each server directly, several in one call.
 #include <thread>
 
-#include "client/chunk/chunk_io.h"
+#include "client/chunk/transport_selector.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/status_bridge.h"
 #include "tests/integration/chunkserver/data_fixture.h"
@@ -57,7 +57,7 @@ class SmallWritesTest : public ::testing::Test {
   TestDataServer a_{PosixFileSystem(), 0, kPacking};
   TestDataServer b_{PosixFileSystem(), 0, kPacking};
   ChannelPool channels_;
-  client::ChunkIo io_{{.cluster_id = kCluster}};
+  client::TransportSelector io_{{.cluster_id = kCluster}};
 };
 
 TEST_F(SmallWritesTest, ConcurrentWritesReachEveryServer) {
@@ -86,7 +86,7 @@ TEST_F(SmallWritesTest, AServerOfThisProcessIsCalledDirectly) {
                                v1::WriteSmallChunksResponse& response, const WriteDone& done) {
     return request.server_id() == a_.id() && a_.service().WriteOwn(request, response, done);
   };
-  client::ChunkIo io({.cluster_id = kCluster, .own_servers = &servers});
+  client::TransportSelector io({.cluster_id = kCluster, .own_servers = &servers});
   const std::string data = DataOf(1);
   client::ChunkWriteRequest request{.handle = HandleOf(1),
                                     .chain = {a_.location(), b_.location()},

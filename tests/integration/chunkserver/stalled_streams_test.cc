@@ -128,7 +128,7 @@ class StalledStreamsTest : public ::testing::Test {
 
   const ChunkHandle kSmall{ShardId(1), 1};
   const ChunkHandle kLarge{ShardId(1), 2};
-  client::ChunkIo io_{{.cluster_id = kCluster}};
+  client::TransportSelector io_{{.cluster_id = kCluster}};
   TestDataServer a_;
   TestDataServer b_;
 };
