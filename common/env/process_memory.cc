@@ -162,6 +162,13 @@ uint64_t MemoryTotalIn(const std::string& path) {
 
 }  // namespace
 
+uint64_t ProcessResidentBytes() {
+  uint64_t total_pages = 0;
+  uint64_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> total_pages >> resident_pages;
+  return resident_pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
 uint64_t MappedBytesMax() {
   uint64_t bytes = UINT64_MAX;
   for (const int resource : {RLIMIT_DATA, RLIMIT_AS}) {

@@ -23,6 +23,9 @@ void LimitThreadCache();
 // stay allocated, and lose their content.
 void DiscardPagesAround(absl::Span<char> buffer, absl::Span<const char> kept);
 
+// Memory of this process that is in use; 0 if it cannot be told.
+uint64_t ProcessResidentBytes();
+
 // The lower of RLIMIT_DATA and RLIMIT_AS, or UINT64_MAX. Both count what is mapped, used or not.
 uint64_t MappedBytesMax();
 

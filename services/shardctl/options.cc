@@ -28,29 +28,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   format.String("--out", &options.out,
                 "Directory for the credentials of a new cluster's administrator, client and other "
                 "voters (default: only those of the voters, in FOLDER/credentials)");
-  FlagSet& grow = command_line.Verb(
-      "grow", "Expand a stopped single-node group to 3 or 5 nodes, keeping its data");
-  grow.String("--folder", &options.folder, "Directory initialized by 'format'").Required();
-  grow.Addresses("--voters", &options.voters,
-                 "All 3 or 5 controllers as NODE=HOST:PORT; this node keeps its current id")
-      .Required()
-      .Footer("Then format the other nodes with the same --voters and start all nodes.");
-  FlagSet& recover = command_line.Verb(
-      "recover", "Make a stopped survivor the only member after a majority was lost for good");
-  recover.String("--folder", &options.folder, "Directory of the surviving member").Required();
-  recover.String("--cluster-id", &options.cluster_id, "Cluster UUID, as confirmation")
-      .Footer("Writes that only the other members had are lost.");
-  FlagSet& run = command_line.Verb("run", "Serve until SIGTERM");
-  run.String("--folder", &options.folder, "Directory initialized by 'format'").Required();
-  run.Address("--listen", &options.listen, "HOST:PORT to listen on (default: this node's address)");
-  run.Address("--advertise", &options.advertise,
-              "HOST:PORT at which others reach this node (default: its address in the group)");
-  run.String("--credentials", &options.credentials,
-             "Directory from 'ballast credentials --role node', for a server that cannot obtain "
-             "them on its machine (default: FOLDER/security)");
-  run.Duration("--election-timeout", &options.election_timeout,
-               "Time without contact with the leader before a new election; use the same value on "
-               "all nodes, longer than a write to the slowest disk");
+  FlagSet& run = AddMemberVerbs(command_line, options, "controllers");
   AddMemoryFlag(run, &options.memory_bytes);
   AddMetricsAddressFlag(run, &options.metrics_address);
   const std::string verb = command_line.ParseOrExit(argc, argv);

@@ -113,9 +113,7 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
   }
   server->address_ = absl::StrCat(HostOfAddress(address), ":", server->port_);
   server->token_ = MakeUuid();
-  if (auto* health = server->server_->GetHealthCheckService()) {
-    health->SetServingStatus(server->token_, true);
-  }
+  server->SetHealth(server->token_, true);
   if (bulk) server->bulk_ = std::make_unique<BulkListener>(*server->listener_, std::move(bulk));
   server->listener_->Start(
       [listener = server->bulk_.get(), serve_grpc = std::move(serve_connection)](
@@ -136,21 +134,9 @@ void GrpcServer::SetServing(bool serving) {
   }
 }
 
-void GrpcServer::SetEmptyPeer() {
+void GrpcServer::SetHealth(const std::string& name, bool well) {
   if (auto* health = server_->GetHealthCheckService()) {
-    health->SetServingStatus(kEmptyPeerHealth, true);
-  }
-}
-
-void GrpcServer::SetDiskResponds(bool responds) {
-  if (auto* health = server_->GetHealthCheckService()) {
-    health->SetServingStatus(kDiskHealth, responds);
-  }
-}
-
-void GrpcServer::SetHasRoom(bool has_room) {
-  if (auto* health = server_->GetHealthCheckService()) {
-    health->SetServingStatus(kRoomHealth, has_room);
+    health->SetServingStatus(name, well);
   }
 }
 

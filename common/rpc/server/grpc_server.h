@@ -66,11 +66,11 @@ class GrpcServer {
 
   // Shown by the health service under the name kRoomHealth: false while the disk is full, so that
   // the server refuses what makes its state grow and does everything else.
-  void SetHasRoom(bool has_room);
+  void SetHasRoom(bool has_room) { SetHealth(kRoomHealth, has_room); }
   // Shown under the name kDiskHealth, which is unknown until the first call.
-  void SetDiskResponds(bool responds);
+  void SetDiskResponds(bool responds) { SetHealth(kDiskHealth, responds); }
   // Shows under the name kEmptyPeerHealth that this node has no cluster, and waits for one.
-  void SetEmptyPeer();
+  void SetEmptyPeer() { SetHealth(kEmptyPeerHealth, true); }
 
   // Stops accepting, waits up to `grace` for running calls, cancels the rest and waits for them.
   // Services must answer or finish cancelled calls. Idempotent.
@@ -78,6 +78,8 @@ class GrpcServer {
 
  private:
   GrpcServer();
+
+  void SetHealth(const std::string& name, bool well);
   std::unique_ptr<PortListener> listener_;
   std::unique_ptr<BulkListener> bulk_;
   std::unique_ptr<grpc::Server> server_;

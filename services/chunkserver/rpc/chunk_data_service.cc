@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/rpc/chunk_data_service.h"
 
-#include <unistd.h>
-
-#include <fstream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/env/process_memory.h"
 #include "common/rpc/bulk/raw_block_codec.h"
 #include "common/rpc/channel_pool.h"
+#include "common/rpc/server/direct_call.h"
 #include "common/rpc/server/grpc_server.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/cluster/shard_config.h"
@@ -26,17 +25,14 @@ namespace {
 constexpr size_t kRunningCopiesMax = 32;
 
 // Calls that end before they begin.
-class RefusedWrite final : public grpc::ServerReadReactor<grpc::ByteBuffer> {
+template <typename Reactor>
+class Refused final : public Reactor {
  public:
-  explicit RefusedWrite(const absl::Status& status) { Finish(ToGrpc(status)); }
+  explicit Refused(const absl::Status& status) { this->Finish(ToGrpc(status)); }
   void OnDone() override { delete this; }
 };
-
-class RefusedRead final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
- public:
-  explicit RefusedRead(const absl::Status& status) { Finish(ToGrpc(status)); }
-  void OnDone() override { delete this; }
-};
+using RefusedWrite = Refused<grpc::ServerReadReactor<grpc::ByteBuffer>>;
+using RefusedRead = Refused<grpc::ServerWriteReactor<grpc::ByteBuffer>>;
 
 absl::StatusOr<CopyOrder> OrderOf(const v1::CopyChunkRequest& request) {
   if (request.handle() == 0 || request.sources().empty() ||
@@ -94,14 +90,6 @@ absl::Status StoreLinks(DataContext& context, const v1::LinkChunksRequest& reque
 
 }  // namespace
 
-uint64_t ResidentBytes() {
-  std::ifstream in("/proc/self/statm");
-  uint64_t total = 0;
-  uint64_t resident = 0;
-  in >> total >> resident;
-  return in ? resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)) : 0;
-}
-
 absl::Status ChunkDataService::Enter(const grpc::CallbackServerContext& call, bool is_stream,
                                      DataContext::Caller caller) {
   RETURN_IF_ERROR(CheckClusterId(call, context_.options.cluster_id));
@@ -123,12 +111,11 @@ grpc::ServerReadReactor<grpc::ByteBuffer>* ChunkDataService::WriteChunk(
 
 grpc::ServerUnaryReactor* ChunkDataService::ServeOnDisk(grpc::CallbackServerContext& call,
                                                         DiskWork work) {
-  grpc::ServerUnaryReactor* reactor = call.DefaultReactor();
   if (const absl::Status entered = Enter(call, /*is_stream=*/true, DataContext::Caller::kClient);
       !entered.ok()) {
-    reactor->Finish(ToGrpc(entered));
-    return reactor;
+    return FinishNow(&call, entered);
   }
+  grpc::ServerUnaryReactor* reactor = call.DefaultReactor();
   context_.disk.Post([this, reactor, work = std::move(work)]() mutable {
     reactor->Finish(ToGrpc(work()));
     context_.Leave(DataContext::Caller::kClient);
@@ -250,75 +237,61 @@ grpc::ServerUnaryReactor* ChunkDataService::CopyChunk(grpc::CallbackServerContex
   return reactor;
 }
 
+grpc::ServerUnaryReactor* ChunkDataService::AskStore(grpc::CallbackServerContext& call,
+                                                     const std::string& server_id,
+                                                     StoreQuestion ask) {
+  if (const absl::Status entered = Enter(call, /*is_stream=*/false, DataContext::Caller::kOther);
+      !entered.ok()) {
+    return FinishNow(&call, entered);
+  }
+  grpc::ServerUnaryReactor* reactor = call.DefaultReactor();
+  const auto finish = [this, reactor](const absl::Status& status) {
+    reactor->Finish(ToGrpc(status));
+    context_.Leave(DataContext::Caller::kOther);
+  };
+  if (const auto served = context_.directory.FindOrOnly(server_id); served.ok()) {
+    context_.disk.Post([finish, ask = std::move(ask), found = *served] { finish(ask(*found)); });
+  } else {
+    finish(served.status());
+  }
+  return reactor;
+}
+
 grpc::ServerUnaryReactor* ChunkDataService::StatChunk(grpc::CallbackServerContext* call,
                                                       const v1::StatChunkRequest* request,
                                                       v1::StatChunkResponse* response) {
-  grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
-  if (const absl::Status entered = Enter(*call, /*is_stream=*/false, DataContext::Caller::kOther);
-      !entered.ok()) {
-    reactor->Finish(ToGrpc(entered));
-    return reactor;
-  }
-  const absl::StatusOr<const ServedStore*> served =
-      context_.directory.FindOrOnly(request->server_id());
-  if (!served.ok()) {
-    reactor->Finish(ToGrpc(served.status()));
-    context_.Leave(DataContext::Caller::kOther);
-    return reactor;
-  }
-  const ChunkHandle handle(request->handle());
-  context_.disk.Post([this, reactor, response, handle, store = (*served)->store,
-                      verify = request->verify()] {
-    const absl::StatusOr<ReplicaFacts> facts =
-        verify ? store->Verify(handle) : store->LookFor(handle);
-    absl::Status status = facts.status();
-    if (status.ok() && facts->state == ReplicaState::kCorrupt) {
-      status = MakeError(v1::REASON_CHECKSUM_MISMATCH,
-                         absl::StrCat("chunk ", handle.ToString(), " is damaged on this server"));
+  return AskStore(*call, request->server_id(), [=](const ServedStore& served) -> absl::Status {
+    const ChunkHandle handle(request->handle());
+    ASSIGN_OR_RETURN(const ReplicaFacts facts, request->verify() ? served.store->Verify(handle)
+                                                                 : served.store->LookFor(handle));
+    if (facts.state == ReplicaState::kCorrupt) {
+      return MakeError(v1::REASON_CHECKSUM_MISMATCH,
+                       absl::StrCat("chunk ", handle.ToString(), " is damaged on this server"));
     }
-    if (status.ok()) {
-      response->set_length_bytes(facts->length_bytes);
-      response->set_crc32c(facts->crc32c.value);
-      response->set_verified(facts->state == ReplicaState::kVerified);
-    }
-    reactor->Finish(ToGrpc(status));
-    context_.Leave(DataContext::Caller::kOther);
+    response->set_length_bytes(facts.length_bytes);
+    response->set_crc32c(facts.crc32c.value);
+    response->set_verified(facts.state == ReplicaState::kVerified);
+    return absl::OkStatus();
   });
-  return reactor;
 }
 
 grpc::ServerUnaryReactor* ChunkDataService::GetServerStatus(
     grpc::CallbackServerContext* call, const v1::GetServerStatusRequest* request,
     v1::GetServerStatusResponse* response) {
-  grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
-  if (const absl::Status entered = Enter(*call, /*is_stream=*/false, DataContext::Caller::kOther);
-      !entered.ok()) {
-    reactor->Finish(ToGrpc(entered));
-    return reactor;
-  }
-  const absl::StatusOr<const ServedStore*> served =
-      context_.directory.FindOrOnly(request->server_id());
-  if (!served.ok()) {
-    reactor->Finish(ToGrpc(served.status()));
-    context_.Leave(DataContext::Caller::kOther);
-    return reactor;
-  }
   // The file system is asked for its space, and a disk that hangs must not take gRPC's few threads
   // along, which carry the heartbeats, too.
-  context_.disk.Post([this, reactor, response, served = *served] {
-    const StoreUsage usage = served->store->Usage();
-    response->set_server_id(served->server_id);
-    response->set_boot_epoch(served->boot_epoch);
-    response->set_loading(!served->store->serving());
+  return AskStore(*call, request->server_id(), [response](const ServedStore& served) {
+    const StoreUsage usage = served.store->Usage();
+    response->set_server_id(served.server_id);
+    response->set_boot_epoch(served.boot_epoch);
+    response->set_loading(!served.store->serving());
     response->set_chunk_count(usage.chunk_count);
     response->set_capacity_bytes(usage.capacity_bytes);
     response->set_used_bytes(usage.used_bytes);
     response->set_corrupt_count(usage.corrupt_count);
-    response->set_resident_bytes(ResidentBytes());
-    reactor->Finish(grpc::Status::OK);
-    context_.Leave(DataContext::Caller::kOther);
+    response->set_resident_bytes(ProcessResidentBytes());
+    return absl::OkStatus();
   });
-  return reactor;
 }
 
 }  // namespace ballast::chunkserver

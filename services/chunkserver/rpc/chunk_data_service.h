@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
+
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/server_callback.h>
@@ -81,6 +83,10 @@ class ChunkDataService final
   // Both run a client's call on the disk's threads.
   grpc::ServerUnaryReactor* ServeOnDisk(grpc::CallbackServerContext& call, DiskWork work);
   bool ServeOwnOnDisk(DiskWork work, const WriteDone& done);
+  // Runs an operator's question on the disk's threads.
+  using StoreQuestion = std::function<absl::Status(const ServedStore&)>;
+  grpc::ServerUnaryReactor* AskStore(grpc::CallbackServerContext& call,
+                                     const std::string& server_id, StoreQuestion ask);
   bool ReadAhead(ChunkStore& store, const ChunkRange& range, const WriteDone& done);
   // What holds for every call: cluster and, for streams, deadline. OK: the call has entered.
   absl::Status Enter(const grpc::CallbackServerContext& call, bool is_stream,
@@ -88,8 +94,5 @@ class ChunkDataService final
 
   DataContext context_;
 };
-
-// Memory of this process that is in use, in bytes; 0 if it cannot be told.
-uint64_t ResidentBytes();
 
 }  // namespace ballast::chunkserver

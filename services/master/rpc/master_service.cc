@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/rpc/master_service.h"
 
-#include <unistd.h>
-
-#include <fstream>
 #include <vector>
 
 #include "absl/strings/string_view.h"
 #include "common/base/printable.h"
 #include "common/env/clock.h"
 #include "common/env/files/device_id.h"
+#include "common/env/process_memory.h"
 #include "common/types/objects/key.h"
 #include "services/master/leader/objects/batch_call.h"
 #include "services/master/leader/objects/object_reads.h"
@@ -23,18 +21,6 @@
 // repair, rebalancing and moves: master_service_maintenance.cc.
 
 namespace ballast::master {
-namespace {
-
-// Resident memory of this process; 0 where it cannot be told.
-uint64_t ResidentBytes() {
-  std::ifstream statm("/proc/self/statm");
-  uint64_t total_pages = 0;
-  uint64_t resident_pages = 0;
-  statm >> total_pages >> resident_pages;
-  return resident_pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-}
-
-}  // namespace
 
 MasterService::MasterService(Member& member, PlacementView& view, Clock& clock,
                              MasterServiceFacts facts)
@@ -361,7 +347,7 @@ grpc::ServerUnaryReactor* MasterService::GetGroupStatus(Context* context,
     response->set_draft_count(counts.drafts);
     response->set_doomed_count(counts.doomed);
     response->set_session_count(counts.sessions);
-    response->set_resident_bytes(ResidentBytes());
+    response->set_resident_bytes(ProcessResidentBytes());
     if (node_storage_) *response->mutable_node_storage() = DescribeNodeStorage();
     if (member_.leader() != nullptr) {
       const LocationPlanner::Health& health = leader().locations.health();

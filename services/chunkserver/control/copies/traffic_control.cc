@@ -60,6 +60,106 @@ uint64_t ShareOf(uint64_t total_bytes_per_second, uint32_t share_ppm) {
   return std::max<uint64_t>(total_bytes_per_second * share / kWholePpm, 1);
 }
 
+// Several gates one after the other, for bytes that are under several limits: they pass when all
+// gates have let them.
+//
+// Guarantees: the last gate's limit holds as it does for the gate alone. A gate before it counts
+// bytes when it lets them through, though they may wait at a later one: for who asks for one piece
+// at a time, a window of one second holds at most one piece more than that gate would alone let
+// pass. PieceBytes is half of what the gates ask for, so that this, too, stays within 5 %.
+// Concurrency, lifetime: as TrafficGate. A ticket cancelled halfway has used up the gates that it
+// has passed.
+class GateChain final : public TrafficGate, public std::enable_shared_from_this<GateChain> {
+ public:
+  // Requires at least one gate.
+  static std::shared_ptr<GateChain> Make(std::vector<std::shared_ptr<TrafficGate>> gates) {
+    CHECK(!gates.empty());
+    return std::shared_ptr<GateChain>(new GateChain(std::move(gates)));
+  }
+
+  uint64_t PieceBytes() const override {
+    uint64_t bytes = gates_.front()->PieceBytes();
+    for (const std::shared_ptr<TrafficGate>& gate : gates_) {
+      bytes = std::min(bytes, gate->PieceBytes());
+    }
+    return std::max(bytes / 2 / kBlockBytes, uint64_t{1}) * kBlockBytes;
+  }
+
+  std::optional<Ticket> Ask(uint64_t bytes, Task granted) override ABSL_LOCKS_EXCLUDED(mu_) {
+    absl::MutexLock lock(&mu_);
+    const Ticket ticket = next_ticket_++;
+    Waiting waiting;
+    waiting.bytes = bytes;
+    if (PassLocked(ticket, waiting)) {
+      return std::nullopt;
+    }
+    waiting.granted = std::move(granted);
+    waiting_.emplace(ticket, std::move(waiting));
+    return ticket;
+  }
+
+  void Cancel(Ticket ticket) override ABSL_LOCKS_EXCLUDED(mu_) {
+    Task dropped;  // destroyed outside the lock
+    absl::MutexLock lock(&mu_);
+    const auto it = waiting_.find(ticket);
+    if (it != waiting_.end()) {
+      gates_[it->second.at]->Cancel(it->second.ticket);
+      dropped = std::move(it->second.granted);
+      waiting_.erase(it);
+    }
+  }
+
+ private:
+  struct Waiting {
+    uint64_t bytes = 0;
+    Task granted;
+    size_t at = 0;  // the gate at which it waits
+    Ticket ticket = 0;
+  };
+
+  explicit GateChain(std::vector<std::shared_ptr<TrafficGate>> gates) : gates_(std::move(gates)) {}
+
+  // Asks the gates from waiting.at on; true once all have let it through.
+  bool PassLocked(Ticket ticket, Waiting& waiting) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    for (; waiting.at < gates_.size(); ++waiting.at) {
+      const std::optional<Ticket> waits =
+          gates_[waiting.at]->Ask(waiting.bytes, [weak = weak_from_this(), ticket] {
+            if (const auto self = weak.lock()) {
+              self->OnPassed(ticket);
+            }
+          });
+      if (waits.has_value()) {
+        waiting.ticket = *waits;
+        return false;
+      }
+    }
+    return true;
+  }
+
+  void OnPassed(Ticket ticket) ABSL_LOCKS_EXCLUDED(mu_) {
+    Task granted;
+    {
+      absl::MutexLock lock(&mu_);
+      const auto it = waiting_.find(ticket);
+      if (it == waiting_.end()) {
+        return;  // cancelled
+      }
+      ++it->second.at;
+      if (!PassLocked(ticket, it->second)) {
+        return;
+      }
+      granted = std::move(it->second.granted);
+      waiting_.erase(it);
+    }
+    granted();
+  }
+
+  const std::vector<std::shared_ptr<TrafficGate>> gates_;
+  absl::Mutex mu_;  // taken before those of the gates
+  Ticket next_ticket_ ABSL_GUARDED_BY(mu_) = 1;
+  std::map<Ticket, Waiting> waiting_ ABSL_GUARDED_BY(mu_);
+};
+
 }  // namespace
 
 TrafficControl::TrafficControl(Executor& executor, Clock& clock)
@@ -231,77 +331,6 @@ void TrafficControl::DropEndedLocked() {
   copies_.erase(std::remove_if(copies_.begin(), copies_.end(),
                                [](const CopyGate& copy) { return copy.gate.expired(); }),
                 copies_.end());
-}
-
-std::shared_ptr<GateChain> GateChain::Make(std::vector<std::shared_ptr<TrafficGate>> gates) {
-  CHECK(!gates.empty());
-  return std::shared_ptr<GateChain>(new GateChain(std::move(gates)));
-}
-
-uint64_t GateChain::PieceBytes() const {
-  uint64_t bytes = gates_.front()->PieceBytes();
-  for (const std::shared_ptr<TrafficGate>& gate : gates_) {
-    bytes = std::min(bytes, gate->PieceBytes());
-  }
-  return std::max(bytes / 2 / kBlockBytes, uint64_t{1}) * kBlockBytes;
-}
-
-bool GateChain::PassLocked(Ticket ticket, Waiting& waiting) {
-  for (; waiting.at < gates_.size(); ++waiting.at) {
-    const std::optional<Ticket> waits =
-        gates_[waiting.at]->Ask(waiting.bytes, [weak = weak_from_this(), ticket] {
-          if (const auto self = weak.lock()) {
-            self->OnPassed(ticket);
-          }
-        });
-    if (waits.has_value()) {
-      waiting.ticket = *waits;
-      return false;
-    }
-  }
-  return true;
-}
-
-std::optional<GateChain::Ticket> GateChain::Ask(uint64_t bytes, Task granted) {
-  absl::MutexLock lock(&mu_);
-  const Ticket ticket = next_ticket_++;
-  Waiting waiting;
-  waiting.bytes = bytes;
-  if (PassLocked(ticket, waiting)) {
-    return std::nullopt;
-  }
-  waiting.granted = std::move(granted);
-  waiting_.emplace(ticket, std::move(waiting));
-  return ticket;
-}
-
-void GateChain::OnPassed(Ticket ticket) {
-  Task granted;
-  {
-    absl::MutexLock lock(&mu_);
-    const auto it = waiting_.find(ticket);
-    if (it == waiting_.end()) {
-      return;  // cancelled
-    }
-    ++it->second.at;
-    if (!PassLocked(ticket, it->second)) {
-      return;
-    }
-    granted = std::move(it->second.granted);
-    waiting_.erase(it);
-  }
-  granted();
-}
-
-void GateChain::Cancel(Ticket ticket) {
-  Task dropped;  // destroyed outside the lock
-  absl::MutexLock lock(&mu_);
-  const auto it = waiting_.find(ticket);
-  if (it != waiting_.end()) {
-    gates_[it->second.at]->Cancel(it->second.ticket);
-    dropped = std::move(it->second.granted);
-    waiting_.erase(it);
-  }
 }
 
 std::shared_ptr<BandwidthGate> BandwidthGate::Make(Executor& executor, Clock& clock,
