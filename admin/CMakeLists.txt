@@ -43,11 +43,11 @@ if(BALLAST_GRPC)
       methods/cluster/rotation.cc methods/cluster/servers.cc methods/cluster/status.cc
       methods/identity/effective_rights.cc methods/identity/identities.cc methods/identity/identity_plan.cc
       methods/identity/identity_transfer.cc methods/identity/keys.cc methods/identity/named_policies.cc
-      methods/integrations/forms.cc methods/integrations/methods.cc
+      methods/integrations/methods.cc
       methods/ldap/methods.cc
       methods/replication/destinations.cc methods/replication/replication.cc
       methods/replication/replication_progress.cc methods/replication/standby.cc
-      minio/admin_api.cc minio/config.cc minio/handlers.cc minio/metrics_api.cc minio/remote_targets.cc
+      minio/admin_api.cc minio/config.cc minio/metrics_api.cc minio/remote_targets.cc
       minio/service_accounts.cc minio/store.cc minio/users.cc
       objects/blocking_service.cc objects/object_service.cc objects/services.cc
       standby/bucket_deletions.cc standby/bucket_settings.cc standby/entries.cc standby/progress.cc

@@ -10,13 +10,13 @@ ballast_library(catalog_logic
     documents/undo_window_text.cc documents/website.cc
     identity/access_keys.cc identity/key_findings.cc identity/named_policies.cc identity/session_epoch.cc
     identity/users.cc
-    keys/envelope.cc keys/frames.cc keys/key_ring.cc keys/wrapped_nodes.cc
+    keys/envelope.cc keys/frames.cc keys/wrapped_nodes.cc
     objects/object_attributes.cc
-    policy/actions.cc policy/clients.cc policy/condition.cc policy/context.cc policy/evaluator.cc
+    policy/actions.cc policy/clients.cc policy/context.cc policy/evaluator.cc
     policy/grants.cc policy/pattern.cc policy/policy.cc
     protocol/request.cc protocol/response.cc protocol/s3_error.cc protocol/target.cc protocol/uri_coding.cc
     protocol/media_types.cc protocol/version_ids.cc protocol/xml.cc
-    records/decoded_records.cc records/envelope.cc records/migrations.cc records/records.cc
+    records/decoded_records.cc records/envelope.cc records/records.cc
     records/sealing_keys.cc records/storage.cc records/write_fence.cc
   DEPS client_logic OpenSSL::Crypto pugixml::pugixml ZLIB::ZLIB)
 
@@ -34,6 +34,6 @@ if(BALLAST_GRPC)
       objects/restore_planners.cc objects/unbucketed_objects.cc
       protocol/curl_handles.cc protocol/errors.cc protocol/url.cc
       records/job_reports.cc records/sealed_records.cc records/unreadable_records.cc
-      usage/ledger.cc usage/rows.cc
+      usage/ledger.cc
     DEPS catalog_logic client gateway_protos PkgConfig::CURL)
 endif()

@@ -3,7 +3,7 @@
 
 ballast_library(replication_logic
   SOURCES
-    core/check_state.cc core/key_attempt.cc core/key_comparison.cc core/key_delivery.cc core/key_stores.cc
+    core/check_state.cc core/key_delivery.cc core/key_stores.cc
     core/reservation.cc
     transfer/etags.cc transfer/key_plan.cc transfer/listing_page.cc
     transfer/setting_documents.cc transfer/store_errors.cc
@@ -13,13 +13,13 @@ if(BALLAST_GRPC)
   ballast_library(replication
     SOURCES
       progress.cc remote_link.cc source_reports.cc
-      check/check_records.cc check/copy_comparison.cc check/lost_copy.cc check/verify.cc
+      check/check_records.cc check/copy_comparison.cc check/verify.cc
       delivery/imported_buckets.cc delivery/key_requests.cc delivery/key_sender.cc delivery/replicator.cc
-      delivery/source_versions.cc delivery/wakeup.cc
-      limitations/limitation.cc limitations/records.cc
-      recovery/described_records.cc recovery/description_writer.cc recovery/format.cc recovery/remote_files.cc
+      delivery/source_versions.cc
+      limitations/records.cc
+      recovery/description_writer.cc recovery/format.cc
       transfer/bucket_settings.cc transfer/http_client.cc transfer/kms_probe.cc transfer/local_store.cc
-      transfer/object_acls.cc transfer/remote_store.cc transfer/report.cc transfer/setting_requests.cc
-      transfer/retry_after.cc transfer/store.cc transfer/verified_upload.cc transfer/version_requests.cc
+      transfer/object_acls.cc transfer/remote_store.cc transfer/report.cc
+      transfer/store.cc transfer/verified_upload.cc
     DEPS replication_logic s3)
 endif()

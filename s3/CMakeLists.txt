@@ -8,12 +8,11 @@ ballast_library(s3_logic
     api/dialect.cc
     auth/authenticator.cc auth/login_limiter.cc auth/post_policy.cc auth/sessions.cc auth/signature_v4.cc
     body/checksum.cc body/crc64.cc body/form_upload.cc body/md5.cc body/payload.cc
-    http/connection.cc http/connection_limits.cc http/drain.cc http/forwarded.cc http/message_body.cc
-    http/request_head.cc http/server.cc http/transport.cc
+    http/connection.cc http/connection_limits.cc http/drain.cc http/forwarded.cc
+    http/message.cc http/server.cc
     integrations/brokers/settings.cc
-    integrations/ldap/entry.cc integrations/ldap/person.cc integrations/ldap/settings.cc
+    integrations/ldap/person.cc integrations/ldap/settings.cc
     integrations/oidc/provider.cc integrations/oidc/relying_party.cc integrations/oidc/service_accounts.cc
-    integrations/oidc/token.cc
     observe/line_queue.cc observe/request_lines.cc observe/request_log.cc observe/request_metrics.cc
     observe/tracer.cc
   DEPS ballast_cjose catalog_logic common_metrics Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
@@ -32,10 +31,10 @@ if(BALLAST_GRPC)
       api/objects/multipart.cc api/objects/put.cc api/objects/replicas.cc api/objects/streams.cc
       api/objects/versions.cc
       config/config_watch.cc config/endpoint_flags.cc config/openid_settings.cc
-      events/broker_worker.cc events/delivery_round.cc events/listener.cc events/notifier.cc events/read_events.cc
+      events/delivery_round.cc events/listener.cc events/notifier.cc events/read_events.cc
       events/webhook_sender.cc
-      integrations/brokers/amqp_connection.cc integrations/brokers/amqp_session.cc
-      integrations/brokers/kafka_producer.cc integrations/brokers/sender.cc integrations/brokers/transport.cc
+      integrations/brokers/amqp_session.cc
+      integrations/brokers/kafka_producer.cc integrations/brokers/sender.cc
       integrations/ldap/accounts.cc integrations/ldap/connection.cc integrations/ldap/directory.cc
       integrations/ldap/lookup.cc
       integrations/oidc/accounts.cc integrations/oidc/fetch.cc integrations/oidc/provider_store.cc

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "catalog/keys/vault/probe.h"
-#include "catalog/records/migrations.h"
+#include "catalog/records/storage.h"
 #include "client/object/chunk_buffer.h"
 #include "client/object/space_wait.h"
 #include "client/object/transfer_memory.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/minio/admin_api.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -9,10 +10,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "admin/message_json.h"
 #include "admin/minio/encrypted_body.h"
 #include "admin/minio/handlers.h"
 #include "admin/minio/iam_archive.h"
 #include "admin/service.h"
+#include "catalog/policy/grants.h"
 #include "catalog/protocol/request.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -303,6 +306,33 @@ void AdminApi::Handle(const s3::Request& request, s3::Response& response) const 
                                        {"Message", std::string(status.message())},
                                        {"RequestId", exchange.requester.request_id}}))
       .IgnoreError();
+}
+
+absl::StatusOr<bool> Exchange::DisabledParameter() const {
+  const std::optional<bool> disabled = ParseDisabled(query.Get("status"));
+  if (disabled.has_value()) return *disabled;
+  return s3::MakeError(kInvalidParameter, "'status' must be enabled or disabled");
+}
+
+absl::StatusOr<Value> Exchange::JsonBody() const { return ParseJson(body, kRequestValuesMax); }
+
+std::string Exchange::RootUser() const {
+  return requester.grant.key == api::Access::KEY_UNSPECIFIED ? s3::iam::kStoreAccount
+                                                             : requester.access_key_id;
+}
+
+absl::Status Exchange::Run(const Message& request, Emit emit) const {
+  RETURN_IF_ERROR(CheckUtf8Fields(request, /*also_bytes=*/false));
+  const auto read = [&request](Message& copy) {
+    copy.CopyFrom(request);
+    return absl::OkStatus();
+  };
+  return BlameServer(service.Run(Method::Of(request), requester, read, nullptr, emit));
+}
+
+absl::Status Recode(const absl::Status& status, absl::StatusCode from, const s3::ErrorCode& to) {
+  const bool has_code = s3::ErrorOf(status).http_status != 500;
+  return status.code() == from && !has_code ? s3::MakeError(to, status.message()) : status;
 }
 
 }  // namespace ballast::admin::minio

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "admin/methods/integrations/forms.h"
+#include "admin/methods/integrations/methods.h"
 #include "admin/minio/handlers.h"
 #include "catalog/config/minio_config.h"
 #include "common/base/status_macros.h"

@@ -22,7 +22,7 @@
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/objects/key.h"
-#include "replication/recovery/described_records.h"
+#include "replication/recovery/description_writer.h"
 #include "s3/auth/signature_v4.h"
 
 namespace ballast::admin::standby {

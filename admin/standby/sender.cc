@@ -26,7 +26,6 @@
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
-#include "replication/recovery/described_records.h"
 #include "replication/recovery/description_writer.h"
 #include "replication/recovery/format.h"
 

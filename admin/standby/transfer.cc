@@ -33,7 +33,7 @@
 #include "common/types/objects/key.h"
 #include "protos/admin_identities.pb.h"
 #include "protos/admin_standby.pb.h"
-#include "replication/recovery/described_records.h"
+#include "replication/recovery/description_writer.h"
 #include "replication/remote_link.h"
 #include "replication/source_reports.h"
 #include "replication/transfer/http_client.h"

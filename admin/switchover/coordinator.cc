@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/switchover/coordinator.h"
+#include "admin/switchover/steps.h"
 
 #include <algorithm>
 #include <optional>
@@ -17,7 +17,6 @@
 #include "admin/standby/entries.h"
 #include "admin/standby/receiver.h"
 #include "admin/switchover/link.h"
-#include "admin/switchover/steps.h"
 #include "admin/switchover/unsent.h"
 #include "catalog/buckets/replication_store.h"
 #include "catalog/config/standby_role.h"

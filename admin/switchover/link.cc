@@ -21,7 +21,7 @@
 #include "common/base/uuid.h"
 #include "common/types/objects/history.h"
 #include "common/types/objects/write_fence.h"
-#include "replication/delivery/wakeup.h"
+#include "replication/delivery/replicator.h"
 #include "replication/remote_link.h"
 #include "replication/source_reports.h"
 

@@ -7,7 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "admin/message_json.h"
-#include "admin/methods/cluster/rotation.h"
+#include "admin/methods/cluster/methods.h"
 #include "admin/standby/entries.h"
 #include "catalog/config/standby_role.h"
 #include "catalog/config/stored_config.h"

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "catalog/buckets/bucket.h"
-#include "catalog/usage/rows.h"
+#include "catalog/usage/ledger.h"
 #include "protos/admin_usage.pb.h"
 
 // The response of Admin.ReportUsage. Pure.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "catalog/buckets/bucket_record.h"
+#include "catalog/buckets/buckets.h"
 
 #include <algorithm>
 #include <atomic>
@@ -21,15 +21,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "catalog/buckets/bucket.h"
-#include "catalog/buckets/buckets.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/documents/setting_table.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/records/decoded_records.h"
 #include "catalog/records/envelope.h"
-#include "catalog/records/migrations.h"
 #include "catalog/records/records.h"
+#include "catalog/records/storage.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/memory_budget.h"

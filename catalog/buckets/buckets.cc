@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/bucket.h"
-#include "catalog/buckets/bucket_record.h"
 #include "catalog/buckets/deleted_buckets.h"
 #include "catalog/buckets/expiry_clock.h"
 #include "catalog/buckets/forks.h"

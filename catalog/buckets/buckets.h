@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -130,5 +131,24 @@ class Buckets {
   client::RecentValues<bool> exists_;  // for HasRecord
   client::RecentValues<std::shared_ptr<const View>> views_;
 };
+
+// Whether the shards have rules for it.
+inline bool HasShardRules(const Bucket& bucket) {
+  return !bucket.versioning.empty() || !bucket.notification.empty() || !bucket.undo.empty() ||
+         !bucket.snapshots.empty() || !bucket.replication.empty() || !bucket.compression.empty() ||
+         !bucket.encryption.empty() || !bucket.storage_class.empty();
+}
+
+// The attributes to store with its record.
+client::MetadataPairs BucketAttributes(const Bucket& bucket);
+
+// Reading a bucket's record takes several times its size in memory, and precedes authorization. So the
+// process reads only a few of the large ones at a time. Thread-safe.
+
+// After the record was read or written.
+void NoteBucketRecordBytes(const std::string& name, size_t bytes);
+
+// Runs `read`, after a wait if the record was last noted as large. SlowDown if that takes too long.
+absl::Status RunInTurnOfBucket(const std::string& name, absl::FunctionRef<void()> read);
 
 }  // namespace ballast::s3

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "catalog/keys/key_ring.h"
+#include "catalog/keys/envelope.h"
 
 namespace ballast::s3 {
 

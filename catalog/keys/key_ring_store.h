@@ -16,7 +16,6 @@
 #include "absl/time/time.h"
 #include "catalog/keys/envelope.h"
 #include "catalog/keys/key_files.h"
-#include "catalog/keys/key_ring.h"
 #include "client/client.h"
 #include "common/base/steady_time.h"
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -11,9 +12,19 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "catalog/protocol/client_observer.h"
 
 namespace ballast::s3 {
+
+// Is called before and after each read or write of body bytes, which may wait for the client.
+class ClientObserver {
+ public:
+  virtual ~ClientObserver() = default;
+  virtual void OnClientWait() = 0;
+  // `bytes` is 0 after a failure. May block.
+  virtual void OnClientDone(uint64_t bytes) = 0;
+  // The most that the next read or write should move; above 0.
+  virtual size_t PieceBytesMax() const { return SIZE_MAX; }
+};
 
 // Whether `name` can be the name of a header: a token of RFC 9110.
 bool IsHeaderName(absl::string_view name);

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <nlohmann/json.hpp>
+
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -44,5 +47,14 @@ absl::Status ResealRecords(Client& client);
 
 // Whether the error concerns the store rather than one record, so that the others would fail too.
 bool EndsResealing(const absl::Status& status);
+
+// The forms in which earlier releases have stored system records (common/types/migrations.h).
+
+// Releases up to 1.1 put two fields of a bucket into arrays. Gives them their plain values. Pure.
+void UnguardBucket(nlohmann::json& record);
+
+// Moves records from chunks into the metadata, and returns how many have to wait for a disk.
+// Thread-safe. Failure: Client's.
+absl::StatusOr<size_t> MigrateRecords(Client& client, Cancellation* cancel);
 
 }  // namespace ballast::client

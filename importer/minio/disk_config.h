@@ -15,7 +15,6 @@
 #include "importer/minio/disk_conversion.h"
 #include "importer/minio/disks/data_keys.h"
 #include "importer/minio/disks/deployment.h"
-#include "importer/minio/disks/system_files.h"
 #include "importer/s3/store_import.h"
 #include "replication/transfer/report.h"
 

@@ -25,15 +25,13 @@
 #include "importer/minio/disk_store.h"
 #include "importer/minio/live_check.h"
 #include "importer/minio/skipped_data.h"
-#include "importer/minio/split_source.h"
 #include "importer/s3/identity_import.h"
+#include "importer/s3/key_import.h"
 #include "importer/s3/store_import.h"
-#include "importer/s3/version_copy.h"
 #include "protos/admin_undo.pb.h"
 #include "replication/transfer/bucket_settings.h"
 #include "replication/transfer/local_store.h"
-#include "replication/transfer/setting_requests.h"
-#include "replication/transfer/version_requests.h"
+#include "replication/transfer/verified_upload.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -24,7 +24,7 @@
 #include "importer/minio/disks/disk_files.h"
 #include "importer/minio/disks/key_walker.h"
 #include "importer/minio/disks/stored_key.h"
-#include "replication/transfer/version_requests.h"
+#include "replication/transfer/verified_upload.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -23,12 +23,11 @@
 #include "importer/minio/disk_import.h"
 #include "importer/minio/disk_space.h"
 #include "importer/minio/disk_store.h"
-#include "importer/minio/disks/version_reader.h"
-#include "importer/minio/split_source.h"
+#include "importer/minio/disks/content.h"
 #include "importer/s3/identity_import.h"
 #include "importer/s3/key_import.h"
+#include "replication/transfer/bucket_settings.h"
 #include "replication/transfer/setting_documents.h"
-#include "replication/transfer/setting_requests.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -12,8 +12,8 @@
 #include "common/base/status_macros.h"
 #include "common/types/objects/key.h"
 #include "importer/minio/disk_store.h"
+#include "importer/minio/disks/deployment.h"
 #include "importer/minio/disks/key_walker.h"
-#include "importer/minio/disks/system_files.h"
 
 namespace ballast::s3::importer {
 namespace {

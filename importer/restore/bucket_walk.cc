@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "importer/restore/bucket_walk.h"
+#include "importer/restore/job.h"
 
 #include <algorithm>
 #include <atomic>
@@ -29,11 +29,9 @@
 #include "common/env/optional_thread.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/replica_origin.h"
-#include "importer/restore/job.h"
 #include "replication/core/key_stores.h"
 #include "replication/delivery/source_versions.h"
 #include "replication/transfer/verified_upload.h"
-#include "replication/transfer/version_requests.h"
 #include "s3/api/objects/encryption.h"
 
 namespace ballast::recovery {

@@ -8,13 +8,14 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/config/destinations.h"
 #include "client/public/client.h"
 #include "replication/check/copy_comparison.h"
-#include "replication/recovery/remote_files.h"
+#include "replication/recovery/format.h"
 #include "replication/remote_link.h"
 #include "replication/transfer/kms_probe.h"
 
@@ -94,5 +95,15 @@ struct BucketPass {
   s3::importer::KmsProbe& kms;
   replication::MayHaveExpired may_have_expired = nullptr;  // null: no lifecycle rules are known
 };
+
+enum class Walk {
+  kSurvey,        // writes nothing, and completes the plan
+  kNullVersions,  // they can be written only before versioning is enabled
+  kEverything,
+};
+
+// Visits the keys of the inventory, the journal and the remote bucket, several at a time. Holds the
+// journal in memory. Stops at the first key that keeps failing.
+absl::Status WalkBucket(const RestoreJob& job, Walk walk, BucketPlan& bucket, Tally& tally);
 
 }  // namespace ballast::recovery

@@ -13,7 +13,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "catalog/buckets/bucket_record.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/buckets/expiry_clock.h"
 #include "catalog/buckets/replication_store.h"
@@ -38,8 +37,8 @@
 #include "common/types/error.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
-#include "importer/restore/bucket_walk.h"
-#include "replication/recovery/described_records.h"
+#include "importer/restore/job.h"
+#include "replication/recovery/description_writer.h"
 
 namespace ballast::recovery {
 namespace {

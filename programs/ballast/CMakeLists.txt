@@ -5,11 +5,11 @@ ballast_library(ballast_logic
   SOURCES
     cli_options.cc command.cc
     buckets/settings.cc
-    cluster/class_verbs.cc cluster/cluster_verbs.cc cluster/group_verbs.cc cluster/protection_verb.cc
+    cluster/cluster_verbs.cc cluster/group_verbs.cc cluster/protection_verb.cc
     cluster/server_arguments.cc cluster/server_verbs.cc
     objects/folder_transfer.cc objects/listing.cc objects/object_verbs.cc objects/s3_names.cc
     output/group_text.cc output/json_output.cc output/progress_bar.cc output/protection_text.cc
-    output/status_summary.cc output/text_output.cc output/upgrade_text.cc
+    output/status_summary.cc output/text_output.cc
   DEPS importer_logic)
 target_compile_options(ballast_logic PRIVATE -O1)
 
@@ -24,7 +24,7 @@ if(BALLAST_GRPC)
       s3/apply_verb.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/endpoint_buckets.cc s3/integration_verbs.cc
       s3/trace_verb.cc s3/undo_verbs.cc s3/usage_verb.cc
       s3/copies/destination_verbs.cc s3/copies/import_verb.cc s3/copies/replicate_verbs.cc
-      s3/copies/restore_verb.cc s3/copies/switch_verbs.cc s3/copies/temporary_key.cc
+      s3/copies/restore_verb.cc s3/copies/temporary_key.cc
       s3/identity/access_verbs.cc s3/identity/identity_change_verbs.cc s3/identity/ldap_verbs.cc
     DEPS ballast_logic importer)
   target_compile_options(ballast_command PRIVATE -O1)

@@ -5,7 +5,7 @@ ballast_library(ballastd_logic
   SOURCES
     cluster/cluster_plan.cc cluster/group_plan.cc cluster/port_rotation.cc
     hold/hold_files.cc hold/holding_file_system.cc hold/rollback.cc
-    membership/clone_plan.cc membership/cloned_files.cc membership/recovery_plan.cc
+    membership/cloned_files.cc membership/recovery_plan.cc
     minio/hosts.cc minio/variables.cc
     process/pending_mounts.cc process/restart.cc process/systemd.cc
   DEPS catalog_logic chunkserver_store common_mirror)
@@ -15,7 +15,7 @@ if(BALLAST_GRPC)
   ballast_library(ballastd_store
     SOURCES
       options.cc store.cc store_lifetime.cc
-      cluster/node_keeper.cc cluster/peer_monitor.cc cluster/supervisor.cc
+      cluster/node_keeper.cc cluster/peer_monitor.cc
       disks/degraded_start.cc disks/disk_access.cc disks/disk_entries.cc disks/disk_keeper.cc
       disks/disk_keeper_add.cc disks/disk_probe.cc disks/disk_survey.cc disks/key_erasure.cc
       hold/hold_keeper.cc
@@ -24,7 +24,7 @@ if(BALLAST_GRPC)
       metadata/backup_keeper.cc metadata/metadata_directories.cc metadata/metadata_meter.cc
       metadata/metadata_repair.cc
       minio/check.cc minio/configuration.cc minio/conversion.cc minio/host_options.cc minio/machines.cc
-      minio/preparation.cc minio/root_access.cc minio/root_key.cc minio/settings.cc
+      minio/preparation.cc minio/root_key.cc minio/settings.cc
       process/health_metrics.cc process/host_memory.cc process/watchdogs.cc
       start/earlier_state.cc start/greeting.cc start/key_wrapping.cc start/migrations.cc start/start_record.cc
       start/start_settings.cc start/start_wait.cc

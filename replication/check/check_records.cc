@@ -13,7 +13,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/objects/replica_origin.h"
-#include "replication/check/lost_copy.h"
+#include "replication/check/copy_comparison.h"
 #include "replication/remote_link.h"
 
 namespace ballast::replication {

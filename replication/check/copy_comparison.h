@@ -17,7 +17,6 @@
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
 #include "replication/core/check_state.h"
-#include "replication/core/key_comparison.h"
 #include "replication/delivery/source_versions.h"
 #include "replication/remote_link.h"
 #include "replication/transfer/remote_store.h"
@@ -103,5 +102,22 @@ struct CheckStep {
 // No replica there is older than `since_unix_ms`. `link` outlives the result. Failure: as RemoteStore's.
 absl::StatusOr<MayHaveExpired> ReadRemoteExpiry(RemoteLink& link, uint64_t since_unix_ms,
                                                 bool presumes = true);
+
+// Receipts are wrong once the remote bucket has been deleted or replaced. Failure: as the client's and RemoteStore's.
+
+// Whether versions have been delivered, and the remote bucket is missing or has none of the first few.
+absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucket,
+                                const s3::ReplicationTarget& target, RemoteLink& link,
+                                client::Cancellation& cancel);
+
+// The same, but one missing version suffices. Lifecycle rules at the destination can cause that too.
+absl::StatusOr<bool> LacksSampledVersion(client::Client& client, const std::string& bucket,
+                                         const s3::ReplicationTarget& target, RemoteLink& link,
+                                         client::Cancellation& cancel);
+
+// Makes everything that has a receipt pending again. Call it before the remote bucket is created, so that a crash
+// leaves no empty bucket that counts as complete.
+absl::Status RestartCopy(client::Client& client, const std::string& bucket,
+                         const s3::ReplicationTarget& target, client::Cancellation& cancel);
 
 }  // namespace ballast::replication

@@ -19,7 +19,7 @@
 #include "common/types/objects/key.h"
 #include "replication/check/check_records.h"
 #include "replication/check/copy_comparison.h"
-#include "replication/core/key_comparison.h"
+#include "replication/core/check_state.h"
 #include "replication/delivery/source_versions.h"
 #include "replication/remote_link.h"
 

@@ -22,10 +22,9 @@
 #include "common/types/objects/key.h"
 #include "common/types/objects/replica_origin.h"
 #include "replication/delivery/source_versions.h"
-#include "replication/limitations/limitation.h"
+#include "replication/limitations/records.h"
 #include "replication/transfer/setting_documents.h"
 #include "replication/transfer/verified_upload.h"
-#include "replication/transfer/version_requests.h"
 #include "s3/api/objects/encryption.h"
 
 namespace ballast::replication {

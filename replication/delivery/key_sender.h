@@ -26,7 +26,7 @@
 #include "replication/core/reservation.h"
 #include "replication/recovery/format.h"
 #include "replication/remote_link.h"
-#include "replication/transfer/retry_after.h"
+#include "replication/transfer/store.h"
 
 namespace ballast::replication {
 

@@ -51,7 +51,6 @@
 #include "replication/core/reservation.h"
 #include "replication/delivery/key_sender.h"
 #include "replication/delivery/source_versions.h"
-#include "replication/delivery/wakeup.h"
 
 namespace ballast::replication {
 namespace {
@@ -105,6 +104,16 @@ absl::Status ResendNewlySelected(client::Client& client, s3::Buckets& buckets,
     }
   }
   return status;
+}
+
+struct Subscribers {
+  absl::Mutex mu;
+  std::set<PeriodicJob*> jobs ABSL_GUARDED_BY(mu);
+};
+
+Subscribers& WakeupSubscribers() {
+  static auto& subscribers = *new Subscribers();
+  return subscribers;
 }
 
 }  // namespace
@@ -713,5 +722,23 @@ Replicator::Replicator(client::Client& client, s3::KeyRingStore& ring)
     : poller_(std::make_unique<Poller>(client, ring)) {}
 
 Replicator::~Replicator() = default;
+
+void WakeReplicators() {
+  Subscribers& all = WakeupSubscribers();
+  const absl::MutexLock lock(&all.mu);
+  for (PeriodicJob* job : all.jobs) job->Wake();
+}
+
+WakeupSubscription::WakeupSubscription(PeriodicJob& job) : job_(job) {
+  Subscribers& all = WakeupSubscribers();
+  const absl::MutexLock lock(&all.mu);
+  all.jobs.insert(&job_);
+}
+
+WakeupSubscription::~WakeupSubscription() {
+  Subscribers& all = WakeupSubscribers();
+  const absl::MutexLock lock(&all.mu);
+  all.jobs.erase(&job_);
+}
 
 }  // namespace ballast::replication

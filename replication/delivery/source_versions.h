@@ -22,7 +22,6 @@
 #include "replication/remote_link.h"
 #include "replication/transfer/http_client.h"
 #include "replication/transfer/verified_upload.h"
-#include "replication/transfer/version_requests.h"
 
 namespace ballast::replication {
 

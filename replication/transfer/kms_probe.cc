@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "catalog/documents/encryption_setting.h"
 #include "catalog/keys/envelope.h"
-#include "catalog/keys/key_ring.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "replication/transfer/remote_store.h"

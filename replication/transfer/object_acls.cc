@@ -16,8 +16,8 @@
 #include "catalog/policy/grants.h"
 #include "catalog/protocol/xml.h"
 #include "common/base/status_macros.h"
+#include "replication/transfer/bucket_settings.h"
 #include "replication/transfer/setting_documents.h"
-#include "replication/transfer/setting_requests.h"
 
 namespace ballast::s3::importer {
 namespace {

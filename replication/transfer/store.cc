@@ -3,10 +3,16 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdint>
+#include <optional>
 #include <utility>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "catalog/objects/object_facts.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -16,6 +22,32 @@
 #include "replication/transfer/remote_store.h"
 
 namespace ballast::s3::importer {
+
+absl::Duration ParseRetryAfter(absl::string_view value, absl::string_view date, absl::Time now) {
+  if (!value.empty() && absl::c_all_of(value, absl::ascii_isdigit)) {
+    int64_t seconds = 0;
+    return absl::SimpleAtoi(value, &seconds) ? absl::Seconds(seconds) : absl::InfiniteDuration();
+  }
+  const absl::Time sent = ParseHttpDate(date).value_or(now);
+  const std::optional<absl::Time> until = ParseHttpDate(value);
+  return until.has_value() && *until > sent ? *until - sent : absl::ZeroDuration();
+}
+
+void RequestedPause::Extend(absl::Duration delay, SteadyTime now) {
+  const absl::MutexLock lock(&mu_);
+  until_ = std::max(until_, now + std::min(delay, limit_));
+}
+
+void RequestedPause::End() {
+  const absl::MutexLock lock(&mu_);
+  until_ = {};
+}
+
+absl::Duration RequestedPause::Remaining(SteadyTime now) const {
+  const absl::MutexLock lock(&mu_);
+  return now < until_ ? until_ - now : absl::ZeroDuration();
+}
+
 namespace {
 
 constexpr size_t kReplyBytesMax = MiB(32);

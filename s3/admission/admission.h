@@ -9,7 +9,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "catalog/protocol/client_observer.h"
+#include "catalog/protocol/response.h"
 #include "common/base/byte_units.h"
 #include "s3/admission/options.h"
 

@@ -14,7 +14,6 @@
 #include "absl/strings/strip.h"
 #include "common/base/check.h"
 #include "common/base/crc.h"
-#include "s3/body/crc64.h"
 #include "s3/body/md5.h"
 
 namespace ballast::s3 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "s3/body/crc64.h"
+#include "s3/body/checksum.h"
 
 #ifdef __x86_64__
 #include <immintrin.h>

@@ -16,7 +16,7 @@
 #include "catalog/protocol/s3_error.h"
 #include "s3/auth/authenticator.h"
 #include "s3/body/checksum.h"
-#include "s3/http/message_body.h"
+#include "s3/http/message.h"
 
 namespace ballast::s3 {
 

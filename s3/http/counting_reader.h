@@ -7,8 +7,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "catalog/protocol/client_observer.h"
 #include "catalog/protocol/request.h"
+#include "catalog/protocol/response.h"
 
 namespace ballast::s3 {
 

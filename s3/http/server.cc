@@ -36,7 +36,6 @@
 #include "common/env/sockets/tcp_socket.h"
 #include "common/env/steady_condition.h"
 #include "s3/http/connection.h"
-#include "s3/http/transport.h"
 
 namespace ballast::s3 {
 namespace {

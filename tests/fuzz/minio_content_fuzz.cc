@@ -8,7 +8,7 @@
 #include "common/base/check.h"
 #include "importer/minio/disks/content.h"
 #include "importer/minio/disks/data_keys.h"
-#include "importer/minio/disks/system_files.h"
+#include "importer/minio/disks/deployment.h"
 
 namespace ballast::s3::importer::minio {
 namespace {

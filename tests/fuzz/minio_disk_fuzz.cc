@@ -9,10 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "importer/minio/disks/content.h"
+#include "importer/minio/disks/deployment.h"
 #include "importer/minio/disks/stored_key.h"
-#include "importer/minio/disks/system_files.h"
-#include "importer/minio/disks/version_reader.h"
-#include "importer/minio/disks/xl_meta.h"
 
 namespace ballast::s3::importer::minio {
 namespace {

@@ -6,7 +6,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/time/time.h"
-#include "admin/methods/buckets/snapshots.h"
 #include "admin/methods/call.h"
 #include "admin/methods/replication/destinations.h"
 #include "admin/reports/replication_report.h"

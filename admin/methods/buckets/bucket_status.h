@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "admin/methods/call.h"
+#include "admin/reports/event_report.h"
+#include "client/health/findings.h"
 #include "protos/admin_cluster.pb.h"
 
 namespace ballast::admin {
@@ -13,5 +16,11 @@ void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse&
 
 // Runs `run` with a call that is cancelled after `timeout`; not at all if no thread can be started.
 void RunBriefly(Call& call, absl::Duration timeout, absl::FunctionRef<void(Call&)> run);
+
+// Sets GetStatusResponse.snapshots.
+absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status);
+
+// The EVENT_BACKLOG findings of the groups that respond.
+client::Findings FindEventBacklogs(client::Client& client, const client::CallControl& control);
 
 }  // namespace ballast::admin

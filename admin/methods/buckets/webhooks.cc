@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/buckets/webhooks.h"
+#include "admin/methods/buckets/bucket_status.h"
 
 #include <algorithm>
 #include <map>

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "admin/methods/call.h"
-#include "admin/methods/cluster/servers.h"
+#include "admin/methods/cluster/methods.h"
 #include "client/admin/maintenance_client.h"
 #include "client/admin/server_names.h"
 #include "client/health/findings.h"

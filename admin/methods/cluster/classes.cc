@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "admin/methods/call.h"
-#include "admin/methods/cluster/servers.h"
+#include "admin/methods/cluster/methods.h"
 #include "admin/views.h"
 #include "catalog/records/storage.h"
 #include "client/health/capacity.h"

@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "admin/message_json.h"
 #include "catalog/keys/envelope.h"
-#include "catalog/keys/key_ring.h"
 #include "catalog/keys/key_ring_store.h"
 #include "catalog/keys/vault/keys.h"
 #include "catalog/keys/wrapped_nodes.h"

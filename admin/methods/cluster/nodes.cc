@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/cluster/nodes.h"
+#include "admin/methods/cluster/methods.h"
 
 #include <algorithm>
 #include <map>
@@ -15,7 +15,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "admin/methods/call.h"
-#include "admin/methods/cluster/rotation.h"
 #include "admin/reports/cluster_reports.h"
 #include "admin/request_checks.h"
 #include "client/health/cluster_nodes.h"

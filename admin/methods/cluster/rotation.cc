@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/cluster/rotation.h"
+#include "admin/methods/cluster/methods.h"
 
 #include <algorithm>
 #include <optional>
@@ -15,7 +15,7 @@
 #include "admin/methods/call.h"
 #include "admin/views.h"
 #include "catalog/identity/access_keys.h"
-#include "catalog/keys/key_ring.h"
+#include "catalog/keys/envelope.h"
 #include "catalog/keys/key_ring_store.h"
 #include "catalog/keys/missing_keys.h"
 #include "catalog/keys/wrapped_nodes.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/cluster/servers.h"
+#include "admin/methods/cluster/methods.h"
 
 #include <algorithm>
 #include <set>

@@ -7,10 +7,14 @@
 #include "admin/methods/call.h"
 #include "catalog/config/stored_config.h"
 #include "protos/admin_config.pb.h"
-
-// The checks and effects that all changes of the stored configuration share.
+#include "protos/admin_integrations.pb.h"
 
 namespace ballast::admin {
+
+// The kinds of integration with the description of their keys, for forms and help. Pure.
+std::vector<v1::admin::IntegrationKind> IntegrationKinds();
+
+// The checks and effects that all changes of the stored configuration share.
 
 namespace config = s3::config;
 

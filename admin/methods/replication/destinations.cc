@@ -22,7 +22,7 @@
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/replica_origin.h"
 #include "protos/admin_replication.pb.h"
-#include "replication/check/lost_copy.h"
+#include "replication/check/copy_comparison.h"
 #include "replication/limitations/records.h"
 #include "replication/progress.h"
 #include "replication/remote_link.h"

@@ -12,6 +12,7 @@
 #include "google/protobuf/repeated_ptr_field.h"
 #include "protos/admin_replication.pb.h"
 #include "replication/progress.h"
+#include "replication/source_reports.h"
 
 namespace ballast::admin {
 
@@ -47,5 +48,10 @@ void WarnOfLimitations(Call& call, const s3::Destination& destination, const std
 // These set the fields `limitations`. A record that cannot be read counts as absent.
 void AddLimitations(Call& call, api::Destination& destination);
 void AddLimitations(Call& call, api::ReplicationStatus& status);
+
+// These two make one attempt, ahead of the regular reports.
+void ReportToCopies(Call& call, const s3::TargetSelection& selection);
+// `last` was measured before the rules were removed: those for all buckets, or else the others.
+void ReportEnd(Call& call, s3::SourceReports last, bool of_all);
 
 }  // namespace ballast::admin

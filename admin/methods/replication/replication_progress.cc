@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/replication/replication_progress.h"
+#include "admin/methods/replication/destinations.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -15,7 +15,6 @@
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "admin/methods/call.h"
-#include "admin/methods/replication/destinations.h"
 #include "admin/standby/entries.h"
 #include "admin/standby/progress.h"
 #include "admin/standby/sender.h"
@@ -34,7 +33,7 @@
 #include "protos/replication.pb.h"
 #include "replication/check/check_records.h"
 #include "replication/check/verify.h"
-#include "replication/delivery/wakeup.h"
+#include "replication/delivery/replicator.h"
 #include "replication/progress.h"
 #include "replication/remote_link.h"
 #include "replication/source_reports.h"

@@ -20,7 +20,6 @@
 #include "admin/standby/progress.h"
 #include "admin/standby/receive_plan.h"
 #include "admin/standby/receiver.h"
-#include "admin/switchover/coordinator.h"
 #include "admin/switchover/state.h"
 #include "admin/switchover/steps.h"
 #include "catalog/buckets/buckets.h"

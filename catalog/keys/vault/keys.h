@@ -17,7 +17,6 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "catalog/keys/envelope.h"
-#include "catalog/keys/key_ring.h"
 #include "catalog/keys/vault/settings.h"
 #include "common/base/steady_time.h"
 #include "common/env/steady_condition.h"

@@ -26,8 +26,6 @@
 #include "programs/ballast/cli_options.h"
 #include "programs/ballast/cluster/server_arguments.h"
 #include "programs/ballast/command.h"
-#include "programs/ballast/output/group_text.h"
-#include "programs/ballast/output/protection_text.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/policy_file.h"
 #include "programs/ballast/s3/identity/identity_text.h"

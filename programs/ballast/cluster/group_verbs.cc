@@ -31,7 +31,7 @@
 #include "common/types/limits.h"
 #include "programs/ballast/cli_options.h"
 #include "programs/ballast/command.h"
-#include "programs/ballast/output/group_text.h"
+#include "programs/ballast/output/text_output.h"
 #include "programs/ballast/verbs.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/errors.pb.h"

@@ -28,7 +28,6 @@
 #include "programs/ballast/cluster/server_arguments.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/machines/verbs.h"
-#include "programs/ballast/output/group_text.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/verbs.h"
 #include "protos/admin_cluster.pb.h"

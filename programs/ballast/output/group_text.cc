@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballast/output/group_text.h"
+#include "programs/ballast/output/text_output.h"
 
 #include <algorithm>
 #include <map>
@@ -13,7 +13,6 @@
 #include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
-#include "programs/ballast/output/text_output.h"
 
 namespace ballast::client {
 namespace {

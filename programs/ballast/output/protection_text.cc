@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballast/output/protection_text.h"
+#include "programs/ballast/output/text_output.h"
 
 #include <algorithm>
 #include <array>
@@ -17,7 +17,6 @@
 #include "common/types/ids.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/storage_class.h"
-#include "programs/ballast/output/text_output.h"
 #include "protos/protection.pb.h"
 
 namespace ballast::client {

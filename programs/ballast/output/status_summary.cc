@@ -21,10 +21,7 @@
 #include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
-#include "programs/ballast/output/group_text.h"
-#include "programs/ballast/output/protection_text.h"
 #include "programs/ballast/output/text_output.h"
-#include "programs/ballast/output/upgrade_text.h"
 
 namespace ballast::client {
 namespace {

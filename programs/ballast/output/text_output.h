@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
@@ -8,8 +9,15 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "client/admin/member_status.h"
+#include "client/admin/server_names.h"
+#include "client/admin/shard_arrival.h"
 #include "client/client.h"
 #include "client/health/findings.h"
+#include "client/health/protection.h"
+#include "protos/admin_groups.pb.h"
+#include "protos/master_service.pb.h"
+#include "protos/shardctl_service.pb.h"
 
 namespace ballast::client {
 
@@ -62,5 +70,42 @@ std::string ErrorText(absl::string_view what, const absl::Status& status);
 // size is not known, no bar.
 std::string ProgressText(absl::string_view label, uint64_t done, uint64_t total,
                          absl::Duration elapsed, int width);
+
+// For `ballast status`: one line for each group whose feature level is below the highest that any
+// member of the cluster supports, with the members that hold it back. Empty outside an upgrade.
+std::string UpgradeText(const std::vector<ControllerStatus>& controllers,
+                        const std::vector<MemberStatus>& masters);
+
+// What `ballast` prints for people of groups and their shards. Pure: text out of values.
+
+// Each group with its masters, its weight and the number of its shards, and what is on its way to and from it.
+std::string GroupsText(const v1::QueryResponse& cluster);
+
+// Who owns the shards, one line a group: "group 1: 0-3, 7". `wanted`: of these only; empty: all.
+// Requires: each is one of the cluster.
+std::string ShardsText(const v1::QueryResponse& cluster, const std::vector<uint32_t>& wanted);
+
+// What the shard controller and the groups say of one shard.
+std::string ShardText(const v1::ShardExplanation& shard);
+
+std::string MigrationsText(const v1::ListMigrationsResponse& migrations);
+
+// The number of groups in a cluster of ballastd, and the steps in progress. Empty while one group is all
+// that it has and wants.
+std::string MasterGroupsText(const v1::admin::MasterGroups& groups);
+
+// One line: how far the shards are that somebody waits for.
+std::string ArrivalText(const ArrivalProgress& progress);
+
+// The output of `ballast protection`.
+std::string ProtectionText(const ProtectionStatus& status);
+
+// One line without its end; empty if nothing is being converted.
+std::string ConversionText(const v1::ProtectionState& state);
+
+// What `ballast fsck` and `ballast explain` print. Pure.
+
+std::string FsckFindingText(const v1::FsckResponse::Finding& finding, const ServerNames& names);
+std::string ExplanationText(const v1::ExplainResponse& explanation, const ServerNames& names);
 
 }  // namespace ballast::client

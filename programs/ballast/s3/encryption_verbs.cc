@@ -12,7 +12,6 @@
 #include "absl/strings/string_view.h"
 #include "admin/message_json.h"
 #include "catalog/keys/envelope.h"
-#include "catalog/keys/key_ring.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/request.h"
 #include "common/base/byte_units.h"

@@ -17,7 +17,6 @@
 #include "catalog/objects/object_facts.h"
 #include "common/base/status_macros.h"
 #include "programs/ballast/command.h"
-#include "programs/ballast/s3/flag_file.h"
 #include "programs/ballast/s3/verbs.h"
 #include "programs/ballast/verbs.h"
 #include "protos/admin_integrations.pb.h"

@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "common/env/files/file_system.h"
 #include "common/security/security_directory.h"
-#include "programs/ballastd/membership/clone_plan.h"
+#include "programs/ballastd/membership/cloned_files.h"
 #include "programs/ballastd/store.h"
 
 // Looks for another process with the identity on this machine's disks (docs/operations/cluster.md).

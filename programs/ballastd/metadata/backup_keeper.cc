@@ -15,7 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
-#include "catalog/records/migrations.h"
+#include "catalog/records/storage.h"
 #include "client/backup/backup_file.h"
 #include "client/backup/save.h"
 #include "client/master/grpc_master_api.h"

@@ -15,7 +15,7 @@
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
 #include "common/rpc/peers/shardctl_client.h"
-#include "programs/ballastd/minio/root_access.h"
+#include "programs/ballastd/minio/root_key.h"
 #include "programs/ballastd/start/key_wrapping.h"
 #include "s3/config/config_watch.h"
 

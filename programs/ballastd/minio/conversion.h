@@ -17,7 +17,6 @@
 #include "client/public/cancellation.h"
 #include "importer/minio/disk_conversion.h"
 #include "programs/ballastd/minio/machines.h"
-#include "programs/ballastd/minio/root_access.h"
 #include "programs/ballastd/minio/root_key.h"
 #include "programs/ballastd/start/start_record.h"
 #include "programs/ballastd/store.h"

@@ -7,8 +7,8 @@
 
 #include "absl/status/statusor.h"
 #include "catalog/config/webhooks.h"
+#include "s3/integrations/brokers/sender.h"
 #include "s3/integrations/brokers/settings.h"
-#include "s3/integrations/brokers/transport.h"
 
 struct rd_kafka_s;
 struct rd_kafka_topic_s;

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/integrations/brokers/sender.h"
 
+#include <sys/socket.h>
+
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -8,7 +11,9 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
-#include "s3/integrations/brokers/amqp_connection.h"
+#include "common/cli/text_file.h"
+#include "common/env/files/system_authorities.h"
+#include "s3/integrations/brokers/amqp_session.h"
 #include "s3/integrations/brokers/kafka_producer.h"
 
 namespace ballast::s3::brokers {
@@ -130,6 +135,26 @@ absl::StatusOr<std::vector<std::string>> Probe(const Broker& broker, client::Can
   const Deadline deadline(kProbeTimeout, cancel);
   if (const auto* const amqp = std::get_if<Amqp>(&broker)) return Verify(*amqp, deadline, dry_run);
   return Verify(std::get<Kafka>(broker), deadline);
+}
+
+bool Deadline::passed() const {
+  return RealClock().SteadyNow() >= end_ || (cancel_ != nullptr && cancel_->cancelled());
+}
+
+int Deadline::WaitMs(absl::Duration at_most) const {
+  const absl::Duration left = end_ - RealClock().SteadyNow();
+  return static_cast<int>(
+      absl::ToInt64Milliseconds(std::clamp(left, absl::Milliseconds(1), at_most)));
+}
+
+std::string TrustedAuthorities(const Tls& tls) {
+  const std::string system = cli::ReadTextFile(SystemAuthoritiesFile()).value_or("");
+  return tls.authorities.empty() ? system : absl::StrCat(tls.authorities, "\n", system);
+}
+
+void DiscardUnsentAtClose(int socket, bool discard) {
+  const linger option{.l_onoff = discard ? 1 : 0, .l_linger = 0};
+  ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &option, sizeof(option));
 }
 
 }  // namespace ballast::s3::brokers

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
-#include "s3/integrations/ldap/entry.h"
+#include "s3/integrations/ldap/person.h"
 #include "s3/integrations/ldap/settings.h"
 
 namespace ballast::s3::ldap {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -60,5 +61,33 @@ bool IsBelow(absl::string_view dn, absl::string_view base);
 
 // Lower case for Latin, Greek and Cyrillic, with the common accents composed.
 std::string Fold(absl::string_view text);
+
+// Search filters (RFC 4515), and what the entries that they find mean. Pure.
+
+struct Entry {
+  std::string dn;
+  std::multimap<std::string, std::string> values = {};  // by the lower-case name of the attribute
+};
+
+// Replaces %s and %d with escaped values.
+std::string FillFilter(absl::string_view filter, absl::string_view name, absl::string_view dn = "");
+std::string FilterForAnyName(absl::string_view filter);
+// Matches at least what the filter for groups matches for any user.
+std::string FilterForAnyMember(absl::string_view filter);
+// Matches every entry, unless terms that are undefined for the server keep `filter` from matching.
+std::string FilterIfDefined(absl::string_view filter);
+
+// Those that the following functions read, in lower case.
+std::vector<std::string> UserAttributes(absl::string_view filter);
+// The readable values of the attributes that the filter compares with %s, without the text around the %s,
+// in the filter's order. The filter need not accept them.
+std::vector<std::string> LoginNamesOf(const Entry& entry, absl::string_view filter);
+// A temporary lockout does not count, because anybody can cause one.
+bool IsDisabled(const Entry& entry, absl::Time now);
+// Whether it is a user of Active Directory, and lacks the attribute that would show it as disabled.
+bool HidesAccountState(const Entry& entry);
+// Empty or 0 if the entry does not tell.
+std::string IdOf(const Entry& entry);
+uint64_t CreatedUnixMs(const Entry& entry);
 
 }  // namespace ballast::s3::ldap

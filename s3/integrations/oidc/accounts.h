@@ -14,7 +14,7 @@
 #include "catalog/identity/users.h"
 #include "client/client.h"
 #include "s3/auth/sessions.h"
-#include "s3/integrations/oidc/token.h"
+#include "s3/integrations/oidc/provider.h"
 
 namespace ballast::s3::oidc {
 

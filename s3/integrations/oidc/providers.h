@@ -9,9 +9,9 @@
 #include "catalog/records/records.h"
 #include "client/client.h"
 #include "client/master/recent_values.h"
+#include "s3/integrations/oidc/provider.h"
 #include "s3/integrations/oidc/provider_store.h"
 #include "s3/integrations/oidc/relying_party.h"
-#include "s3/integrations/oidc/token.h"
 
 namespace ballast::s3::oidc {
 

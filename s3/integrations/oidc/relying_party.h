@@ -14,7 +14,6 @@
 #include "common/env/clock.h"
 #include "s3/integrations/oidc/fetch.h"
 #include "s3/integrations/oidc/provider.h"
-#include "s3/integrations/oidc/token.h"
 
 namespace ballast::s3::oidc {
 

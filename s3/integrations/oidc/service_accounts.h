@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "s3/integrations/oidc/token.h"
+#include "s3/integrations/oidc/provider.h"
 
 // The rights of Kubernetes service accounts (docs/s3/sso.md#kubernetes-service-accounts). Pure.
 

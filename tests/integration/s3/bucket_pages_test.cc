@@ -2,7 +2,6 @@
 #include <string>
 #include <vector>
 
-#include "catalog/buckets/bucket_record.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/records/records.h"
 #include "gmock/gmock.h"

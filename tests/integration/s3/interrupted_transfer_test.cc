@@ -17,7 +17,7 @@
 #include "common/types/error.h"
 #include "common/types/rpc_method.h"
 #include "protos/admin_standby.pb.h"
-#include "replication/recovery/described_records.h"
+#include "replication/recovery/description_writer.h"
 #include "tests/integration/s3/store_harness.h"
 #include "tests/support/scaled.h"
 

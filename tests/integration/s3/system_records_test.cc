@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "catalog/records/envelope.h"
-#include "catalog/records/migrations.h"
 #include "catalog/records/records.h"
 #include "catalog/records/storage.h"
 #include "common/base/byte_units.h"

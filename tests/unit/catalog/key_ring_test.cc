@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "catalog/keys/key_ring.h"
+#include "catalog/keys/envelope.h"
 
 #include <string>
 
 #include "absl/strings/match.h"
-#include "catalog/keys/envelope.h"
 #include "common/types/limits.h"
 #include "gtest/gtest.h"
 

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/match.h"
-#include "catalog/keys/key_ring.h"
+#include "catalog/keys/envelope.h"
 #include "catalog/keys/vault/keys.h"
 #include "catalog/keys/vault/settings.h"
 #include "catalog/keys/vault/transit.h"

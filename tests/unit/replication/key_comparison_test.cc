@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replication/core/key_comparison.h"
+#include "replication/core/check_state.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

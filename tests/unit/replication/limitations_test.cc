@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "replication/limitations/limitation.h"
 #include "replication/limitations/records.h"
 #include "replication/transfer/remote_store.h"
 

@@ -7,7 +7,7 @@
 #include "catalog/buckets/bucket.h"
 #include "catalog/documents/replication_rules.h"
 #include "gtest/gtest.h"
-#include "replication/recovery/remote_files.h"
+#include "replication/recovery/format.h"
 
 namespace ballast::recovery {
 namespace {

@@ -10,7 +10,7 @@
 #include "common/base/status_macros.h"
 #include "gtest/gtest.h"
 #include "replication/transfer/remote_store.h"
-#include "replication/transfer/retry_after.h"
+#include "replication/transfer/store.h"
 
 namespace ballast::s3::importer {
 namespace {

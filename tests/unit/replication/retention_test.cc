@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "replication/core/key_comparison.h"
+#include "replication/core/check_state.h"
 #include "tests/unit/replication/key_fixture.h"
 
 namespace ballast::replication {

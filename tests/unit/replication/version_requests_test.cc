@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replication/transfer/version_requests.h"
+#include "replication/transfer/verified_upload.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

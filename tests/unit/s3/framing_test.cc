@@ -6,8 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "catalog/protocol/response.h"
 #include "catalog/protocol/s3_error.h"
-#include "s3/http/message_body.h"
-#include "s3/http/request_head.h"
+#include "s3/http/message.h"
 #include "tests/unit/s3/wire_request.h"
 
 namespace ballast::s3 {

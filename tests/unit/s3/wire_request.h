@@ -13,8 +13,7 @@
 #include "absl/strings/string_view.h"
 #include "catalog/protocol/request.h"
 #include "common/base/check.h"
-#include "s3/http/message_body.h"
-#include "s3/http/request_head.h"
+#include "s3/http/message.h"
 
 namespace ballast::s3 {
 

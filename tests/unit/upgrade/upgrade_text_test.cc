@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballast/output/upgrade_text.h"
+#include "programs/ballast/output/text_output.h"
 
 #include "gtest/gtest.h"
 

@@ -14,7 +14,6 @@
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "programs/ballast/command.h"
-#include "programs/ballast/s3/flag_file.h"
 #include "programs/ballast/s3/verbs.h"
 #include "programs/ballast/verbs.h"
 #include "protos/admin_clock.pb.h"

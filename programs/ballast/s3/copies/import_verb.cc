@@ -32,7 +32,6 @@
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/progress_bar.h"
 #include "programs/ballast/s3/copies/temporary_key.h"
-#include "programs/ballast/s3/flag_file.h"
 #include "programs/ballast/s3/verbs.h"
 #include "protos/admin_cluster.pb.h"
 #include "replication/delivery/imported_buckets.h"

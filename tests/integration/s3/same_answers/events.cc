@@ -13,7 +13,7 @@
 #include "catalog/keys/key_ring_store.h"
 #include "catalog/records/sealing_keys.h"
 #include "importer/backup/restore.h"
-#include "importer/restore/bucket_walk.h"
+#include "importer/restore/job.h"
 #include "importer/restore/new_store.h"
 #include "importer/s3/identity_import.h"
 #include "tests/integration/s3/same_answers/random_store.h"

@@ -2,7 +2,7 @@
 #include "client/admin/disk_states.h"
 
 #include "absl/strings/str_cat.h"
-#include "admin/methods/cluster/servers.h"
+#include "admin/methods/cluster/methods.h"
 #include "client/health/findings.h"
 #include "client/health/redundancy_rules.h"
 #include "gmock/gmock.h"

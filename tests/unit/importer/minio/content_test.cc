@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "importer/minio/disks/data_keys.h"
-#include "importer/minio/disks/version_reader.h"
 #include "replication/transfer/store_errors.h"
 
 namespace ballast::s3::importer::minio {

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "gtest/gtest.h"
-#include "importer/minio/disks/version_reader.h"
+#include "importer/minio/disks/content.h"
 
 namespace ballast::s3::importer::minio {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "importer/minio/disks/system_files.h"
+#include "importer/minio/disks/deployment.h"
 
 #include "gtest/gtest.h"
 

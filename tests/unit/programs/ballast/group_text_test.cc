@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballast/output/group_text.h"
+#include "programs/ballast/output/text_output.h"
 
 #include "admin/command_json.h"
 #include "admin/views.h"

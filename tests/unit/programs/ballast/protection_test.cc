@@ -3,7 +3,7 @@
 #include "client/health/protection.h"
 
 #include "programs/ballast/cli_options.h"
-#include "programs/ballast/output/protection_text.h"
+#include "programs/ballast/output/text_output.h"
 #include "tests/support/message_text.h"
 #include "tests/support/status_matchers.h"
 

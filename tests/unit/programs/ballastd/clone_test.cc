@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "programs/ballastd/membership/clone_plan.h"
 #include "programs/ballastd/membership/cloned_files.h"
 #include "tests/support/mem_file_system.h"
 

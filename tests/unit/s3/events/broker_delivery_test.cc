@@ -8,8 +8,8 @@
 #include "catalog/documents/notification_rules.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "s3/events/broker_worker.h"
 #include "s3/events/delivery_round.h"
+#include "s3/events/notifier.h"
 #include "s3/events/read_events.h"
 
 namespace ballast::s3 {

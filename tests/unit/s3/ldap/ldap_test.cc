@@ -3,7 +3,6 @@
 
 #include "absl/strings/match.h"
 #include "s3/integrations/ldap/accounts.h"
-#include "s3/integrations/ldap/entry.h"
 #include "s3/integrations/ldap/lookup.h"
 #include "s3/integrations/ldap/person.h"
 

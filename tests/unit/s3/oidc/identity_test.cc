@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "s3/integrations/oidc/token.h"
+#include "s3/integrations/oidc/provider.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,10 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <map>
+#include <string>
+
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "admin/methods/call.h"
+#include "client/admin/server_names.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/admin_machines.pb.h"
+#include "protos/cluster_service.pb.h"
+#include "protos/membership_service.pb.h"
+#include "protos/shardctl_service.pb.h"
+
+// What the methods about the cluster share.
 
 namespace ballast::admin {
 
@@ -18,5 +29,12 @@ void AddStatusWarning(const v1::Finding& finding, api::GetStatusResponse& status
 
 // Takes the cluster through the security modes while it serves. It can be interrupted and repeated.
 absl::Status SecureCluster(Call& call, const api::SecureRequest& request);
+
+// Sets `master_groups`. Requires: the response has the settings.
+absl::Status AddMasterGroups(Call& call, api::GetStatusResponse& response);
+
+// The current chunk server that `what` names. NOT_FOUND for no match or an ambiguous one.
+absl::StatusOr<v1::RegisteredServer> LookUpServer(Call& call, const v1::Registry& registry,
+                                                  const std::string& what);
 
 }  // namespace ballast::admin
