@@ -106,7 +106,7 @@ grpc::ServerReadReactor<grpc::ByteBuffer>* ChunkDataService::WriteChunk(
       !entered.ok()) {
     return new RefusedWrite(entered);
   }
-  return WriteStream::Start(context_, call, response);
+  return StartWriteStream(context_, call, response);
 }
 
 grpc::ServerUnaryReactor* ChunkDataService::ServeOnDisk(grpc::CallbackServerContext& call,
