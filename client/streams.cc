@@ -163,12 +163,7 @@ class StringSource final : public Source {
   std::optional<uint64_t> size_bytes() const override { return bytes_.size(); }
   absl::StatusOr<size_t> ReadAt(uint64_t offset, char* out, size_t bytes,
                                 const Cancellation&) override {
-    const size_t begin = std::min<uint64_t>(offset, bytes_.size());
-    const size_t n = std::min(bytes, bytes_.size() - begin);
-    if (n > 0) {
-      std::memcpy(out, bytes_.data() + begin, n);
-    }
-    return n;
+    return bytes_.copy(out, bytes, std::min<uint64_t>(offset, bytes_.size()));
   }
 
  private:
@@ -244,15 +239,15 @@ constexpr char kReaderGone[] = "ballast/reader-gone";
 
 class DescriptorSink final : public Sink {
  public:
-  DescriptorSink(int fd, std::string name) : fd_(fd), name_(std::move(name)) {}
+  DescriptorSink(int fd, bool owned, std::string name) : fd_(fd, owned), name_(std::move(name)) {}
   bool unordered() const override { return false; }
   absl::Status WriteAt(uint64_t, absl::string_view bytes) override {
-    const int error = WriteAll(fd_, bytes);
+    const int error = WriteAll(fd_.get(), bytes);
     return error == 0 ? absl::OkStatus() : WriteError(name_, error);
   }
 
  private:
-  const int fd_;
+  const OwnedFd fd_;
   const std::string name_;
 };
 
@@ -296,7 +291,7 @@ absl::Status WriteError(const std::string& name, int error) {
 bool IsReaderGone(const absl::Status& status) { return status.GetPayload(kReaderGone).has_value(); }
 
 std::unique_ptr<Sink> MakeDescriptorSink(int fd, const std::string& name) {
-  return std::make_unique<DescriptorSink>(fd, name);
+  return std::make_unique<DescriptorSink>(fd, /*owned=*/false, name);
 }
 
 std::unique_ptr<Sink> MakeStringSink(std::string* out, uint64_t bytes_max) {
@@ -381,21 +376,6 @@ class FileSink final : public Sink {
   const std::string partial_;
   const std::string path_;
   std::atomic<uint64_t> end_{0};  // of the bytes written
-};
-
-// A descriptor of its own to write to in order.
-class OwningSink final : public Sink {
- public:
-  OwningSink(int fd, const std::string& name) : fd_(fd), sink_(MakeDescriptorSink(fd, name)) {}
-  ~OwningSink() override { ::close(fd_); }
-  bool unordered() const override { return false; }
-  absl::Status WriteAt(uint64_t offset, absl::string_view bytes) override {
-    return sink_->WriteAt(offset, bytes);
-  }
-
- private:
-  const int fd_;
-  const std::unique_ptr<Sink> sink_;
 };
 
 // The names of open descriptors, /proc/PID/fd/N, look like links, and are none: they lead to what
@@ -494,7 +474,7 @@ absl::StatusOr<std::unique_ptr<Sink>> CreateFileSink(const std::string& path) {
     // Opening it anew would begin at the front of a file, and is not possible for sockets.
     const int fd = ::fcntl(descriptor->fd, F_DUPFD_CLOEXEC, 3);
     return fd < 0 ? absl::StatusOr<std::unique_ptr<Sink>>(OpenError(path))
-                  : std::make_unique<OwningSink>(fd, path);
+                  : std::make_unique<DescriptorSink>(fd, /*owned=*/true, path);
   }
   struct stat facts;
   if (::stat(place.c_str(), &facts) != 0) {
@@ -518,7 +498,7 @@ absl::StatusOr<std::unique_ptr<Sink>> CreateFileSink(const std::string& path) {
   if (is_file) {
     return std::unique_ptr<Sink>(std::make_unique<FileSink>(fd, "", place));
   }
-  return std::unique_ptr<Sink>(std::make_unique<OwningSink>(fd, path));
+  return std::unique_ptr<Sink>(std::make_unique<DescriptorSink>(fd, /*owned=*/true, path));
 }
 
 void Cancellation::Cancel() {

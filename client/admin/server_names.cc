@@ -32,10 +32,6 @@ bool IsQualifiedNameOf(const v1::RegisteredServer& server, absl::string_view wha
 
 }  // namespace
 
-std::string NameOf(const v1::RegisteredServer& server) {
-  return server.name().empty() ? server.address() : server.name();
-}
-
 ServerNames NamesOf(v1::Registry registry) {
   return [registry = std::move(registry)](const std::string& id) {
     for (const v1::RegisteredServer& server : registry.servers()) {

@@ -20,7 +20,6 @@ inline constexpr size_t kServerIdPrefixMin = 8;
 // How a chunk server is called where only its id is known.
 using ServerNames = std::function<std::string(const std::string& server_id)>;
 
-std::string NameOf(const v1::RegisteredServer& server);
 ServerNames NamesOf(v1::Registry registry);
 
 // By id, the beginning of an id (8 characters or more), name or address. A name may be preceded

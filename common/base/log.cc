@@ -44,15 +44,8 @@ spdlog::logger& Logger() {
 }
 
 bool NeedsQuotes(absl::string_view value) {
-  if (value.empty()) {
-    return true;
-  }
-  for (const char c : value) {
-    if (c == ' ' || c == '"' || c == '=') {
-      return true;
-    }
-  }
-  return PrintableText(value) != value;
+  return value.empty() || value.find_first_of(" \"=") != value.npos ||
+         PrintableText(value) != value;
 }
 
 void WriteLogLine(LogLevel level, absl::string_view event, std::initializer_list<LogField> fields) {

@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "absl/synchronization/notification.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -44,10 +43,8 @@ CommandRunner::CommandRunner(std::unique_ptr<chunkserver::HostedServers> hosted,
 
 CommandRunner::~CommandRunner() {
   stopping_ = true;
-  absl::Notification idle;
-  executor_->Post([&] { idle.Notify(); });
-  idle.WaitForNotification();  // no task uses the hosted servers from here on
-  hosted_.reset();             // posts its last results, which nobody handles
+  RunAndWait(*executor_, [] {});  // no task uses the hosted servers from here on
+  hosted_.reset();                // posts its last results, which nobody handles
   StopExecutor(executor_);
 }
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/notification.h"
 #include "client/master/grpc_master_api.h"
 #include "client/public/cancellation.h"
 #include "common/base/log.h"
@@ -21,7 +20,7 @@ namespace {
 
 constexpr uint32_t kNode = 1;
 constexpr char kAnyPort[] = "127.0.0.1:0";
-constexpr char kLoneVoter[] = "1=127.0.0.1:1";  // see embedded_cluster.cc
+constexpr char kLoneVoter[] = "1=127.0.0.1:1";  // see embedded_backend.cc
 constexpr absl::Duration kApplyTimeout = absl::Seconds(10);
 constexpr absl::Duration kPauseMin = absl::Microseconds(200);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(10);
@@ -269,13 +268,10 @@ absl::StatusOr<std::unique_ptr<GroupController>> GroupController::Start(const st
 }
 
 GroupController::~GroupController() {
-  absl::Notification ended;
-  executor_->Post([&] {
+  RunAndWait(*executor_, [this] {
     stopping_ = true;
     waiting_.clear();
-    ended.Notify();
   });
-  ended.WaitForNotification();
   if (port_ != nullptr) {
     port_->Shutdown(absl::ZeroDuration());
   }

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "absl/strings/ascii.h"
+
 namespace ballast::gateway {
 namespace {
 
@@ -14,10 +16,6 @@ constexpr size_t kNameKeptMax = 8;
 constexpr size_t kLiteralKeptMax = 4096;
 
 bool IsSpace(unsigned char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
-bool IsDigit(unsigned char c) { return c >= '0' && c <= '9'; }
-bool IsHex(unsigned char c) {
-  return IsDigit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-}
 
 // Bytes that a string just passes over: all but the quote, the backslash and control characters.
 constexpr std::array<bool, 256> MakePlain() {
@@ -148,7 +146,7 @@ bool JsonScanner::Step(unsigned char c) {
       expect_ = expect_ == Expect::kHex4 ? Expect::kString
                                          : static_cast<Expect>(static_cast<int>(expect_) + 1);
       Keep(absl::string_view(reinterpret_cast<const char*>(&c), 1));
-      return IsHex(c);
+      return absl::ascii_isxdigit(c);
     case Expect::kLiteral:
       if (c != static_cast<unsigned char>(*literal_rest_)) {
         return false;
@@ -198,7 +196,7 @@ bool JsonScanner::BeginValue(unsigned char c) {
     default:
       break;
   }
-  if (c != '-' && !IsDigit(c)) {
+  if (c != '-' && !absl::ascii_isdigit(c)) {
     return false;
   }
   expect_ = c == '-' ? Expect::kMinus : c == '0' ? Expect::kZero : Expect::kDigits;
@@ -211,7 +209,7 @@ bool JsonScanner::BeginValue(unsigned char c) {
 
 // The byte continues the number at hand. Changes nothing if it does not.
 bool JsonScanner::InNumber(unsigned char c) {
-  const bool digit = IsDigit(c);
+  const bool digit = absl::ascii_isdigit(c);
   const auto go = [this](bool fits, Expect next) {
     expect_ = fits ? next : expect_;
     return fits;

@@ -310,9 +310,7 @@ uint32_t RaftLog::Trailing(uint64_t snapshot) const {
 void RaftLog::RemoveOldSnapshots() {
   std::vector<SnapshotId> kept = {snapshot_};
   const SteadyTime now = clock_.SteadyNow();
-  for (auto it = leases_.begin(); it != leases_.end();) {
-    it = it->second <= now ? leases_.erase(it) : std::next(it);
-  }
+  std::erase_if(leases_, [&](const auto& lease) { return lease.second <= now; });
   for (const auto& [id, until] : leases_) {
     kept.push_back(id);
   }

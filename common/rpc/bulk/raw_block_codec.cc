@@ -79,44 +79,35 @@ class Cursor {
 
   // Appends the next `bytes` bytes as slices of their own, without copying.
   bool Slices(uint64_t bytes, std::vector<grpc::Slice>* out) {
-    while (bytes > 0) {
-      if (AtEnd()) {
-        return false;
-      }
-      const size_t n = std::min<uint64_t>(bytes, slices_[index_].size() - at_);
-      out->push_back(slices_[index_].sub(at_, at_ + n));
-      Advance(n);
-      bytes -= n;
-    }
-    return true;
+    return Take(bytes, [&](size_t n) { out->push_back(slices_[index_].sub(at_, at_ + n)); });
   }
 
   bool Append(uint64_t bytes, std::string* out) {
-    while (bytes > 0) {
-      if (AtEnd()) {
-        return false;
-      }
-      const size_t n = std::min<uint64_t>(bytes, slices_[index_].size() - at_);
+    return Take(bytes, [&](size_t n) {
       out->append(reinterpret_cast<const char*>(slices_[index_].begin()) + at_, n);
-      Advance(n);
-      bytes -= n;
-    }
-    return true;
+    });
   }
 
   bool Skip(uint64_t bytes) {
+    return Take(bytes, [](size_t) {});
+  }
+
+ private:
+  // Passes `bytes` bytes. Before it passes n of the current slice, it calls use(n).
+  template <typename Use>
+  bool Take(uint64_t bytes, Use use) {
     while (bytes > 0) {
       if (AtEnd()) {
         return false;
       }
       const size_t n = std::min<uint64_t>(bytes, slices_[index_].size() - at_);
+      use(n);
       Advance(n);
       bytes -= n;
     }
     return true;
   }
 
- private:
   void Advance(size_t bytes) {
     at_ += bytes;
     if (at_ == slices_[index_].size()) {

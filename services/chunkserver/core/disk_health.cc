@@ -9,9 +9,7 @@ namespace ballast::chunkserver {
 
 void DiskHealth::Remember(const DiskLook& look, SteadyTime now) {
   for (const ChunkHandle handle : look.unreadable) {
-    unreadable_.erase(std::remove_if(unreadable_.begin(), unreadable_.end(),
-                                     [&](const auto& known) { return known.second == handle; }),
-                      unreadable_.end());
+    std::erase_if(unreadable_, [&](const auto& known) { return known.second == handle; });
     unreadable_.emplace_back(now, handle);
   }
   write_errors_.insert(write_errors_.end(), std::min<size_t>(look.write_errors, kFilesMax), now);

@@ -41,6 +41,12 @@ Request WithoutIdentity(const Request& request) {
   return operation;
 }
 
+// The same where all the rest of the request is the operation.
+template <typename Request>
+mlog::Command Begin(ShardId shard, const Request& request, mlog::Command::OpCase kind) {
+  return Begin(shard, request.request(), kind, WithoutIdentity(request));
+}
+
 void CopyMetadata(const google::protobuf::RepeatedPtrField<v1::UserMetadata>& from,
                   google::protobuf::RepeatedPtrField<mlog::Metadata>& to) {
   for (const v1::UserMetadata& entry : from) {
@@ -144,8 +150,7 @@ bool SetsOnlyStorageClass(const mlog::Command::UpdateMetadata& op) {
 
 mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
                         const CommandContext& context) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kUpdateMetadata, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kUpdateMetadata);
   mlog::Command::UpdateMetadata& op = *command.mutable_update_metadata();
   op.set_key(request.key());
   CopyPrecondition(request, command, op);
@@ -161,8 +166,7 @@ mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
 
 mlog::Command ToCommand(ShardId shard, const v1::SetObjectLockRequest& request,
                         const CommandContext& context) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kSetObjectLock, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kSetObjectLock);
   command.mutable_set_object_lock()->set_key(request.key());
   command.set_wall_unix_ms(context.wall_unix_ms);
   command.mutable_version()->set_bypass_governance(request.bypass_governance());
@@ -173,8 +177,7 @@ mlog::Command ToCommand(ShardId shard, const v1::SetObjectLockRequest& request,
 
 mlog::Command ToCommand(ShardId shard, const v1::PutInlineRequest& request,
                         const CommandContext& context) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kPutInline, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kPutInline);
   mlog::Command::PutInline& op = *command.mutable_put_inline();
   op.set_key(request.key());
   op.set_value(request.value());
@@ -186,8 +189,7 @@ mlog::Command ToCommand(ShardId shard, const v1::PutInlineRequest& request,
 
 mlog::Command ToCommand(ShardId shard, const v1::DeleteObjectRequest& request,
                         const CommandContext& context) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kDeleteObject, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kDeleteObject);
   mlog::Command::Delete& op = *command.mutable_delete_object();
   op.set_key(request.key());
   CopyPrecondition(request, command, op);
@@ -233,8 +235,7 @@ mlog::Command ToCommand(ShardId shard, const v1::AllocateChunksRequest& request)
 }
 
 mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kSealChunks, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kSealChunks);
   mlog::Command::SealChunks& op = *command.mutable_seal_chunks();
   op.set_draft_id(request.draft_id());
   for (const v1::SealedChunk& chunk : request.chunks()) {
@@ -268,8 +269,7 @@ mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request,
 
 mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
                         const CommandContext& context) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kCommit, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kCommit);
   mlog::Command::Commit& op = *command.mutable_commit();
   op.set_key(request.key());
   op.set_draft_id(request.draft_id());
@@ -285,8 +285,7 @@ mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
 
 mlog::Command ToCommand(ShardId shard, const v1::RestoreDeletedRequest& request,
                         const CommandContext& context) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kRestoreDeleted, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kRestoreDeleted);
   mlog::RestoreDeleted& op = *command.mutable_restore_deleted();
   op.set_key(request.key());
   op.set_generation(request.generation());
@@ -295,15 +294,13 @@ mlog::Command ToCommand(ShardId shard, const v1::RestoreDeletedRequest& request,
 }
 
 mlog::Command ToCommand(ShardId shard, const v1::AbortWriteRequest& request) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kAbortWrite, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kAbortWrite);
   command.mutable_abort_write()->set_draft_id(request.draft_id());
   return command;
 }
 
 mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kSetReplication, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kSetReplication);
   command.mutable_set_replication()->set_key(request.key());
   command.mutable_set_replication()->set_wanted_replicas(request.wanted_replicas());
   command.mutable_set_replication()->set_replica_source(
@@ -321,8 +318,7 @@ mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request,
 
 mlog::Command ToCommand(ShardId shard, const v1::BeginUploadRequest& request, uint32_t wanted,
                         uint32_t required, const CommandContext& context) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kBeginUpload, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kBeginUpload);
   mlog::Command::BeginUpload& op = *command.mutable_begin_upload();
   op.set_key(request.key());
   op.set_wanted_replicas(wanted);
@@ -340,8 +336,7 @@ mlog::Command ToCommand(ShardId shard, const v1::BeginUploadRequest& request, ui
 
 mlog::Command ToCommand(ShardId shard, const v1::FinishPartRequest& request,
                         const CommandContext& context) {
-  mlog::Command command =
-      Begin(shard, request.request(), mlog::Command::kFinishPart, WithoutIdentity(request));
+  mlog::Command command = Begin(shard, request, mlog::Command::kFinishPart);
   mlog::Command::FinishPart& op = *command.mutable_finish_part();
   op.set_draft_id(request.draft_id());
   op.set_size_bytes(request.size_bytes());

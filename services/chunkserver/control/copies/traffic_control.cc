@@ -328,9 +328,7 @@ std::shared_ptr<TrafficGate> TrafficControl::GateForCopy(v1::TrafficClass traffi
 }
 
 void TrafficControl::DropEndedLocked() {
-  copies_.erase(std::remove_if(copies_.begin(), copies_.end(),
-                               [](const CopyGate& copy) { return copy.gate.expired(); }),
-                copies_.end());
+  std::erase_if(copies_, [](const CopyGate& copy) { return copy.gate.expired(); });
 }
 
 std::shared_ptr<BandwidthGate> BandwidthGate::Make(Executor& executor, Clock& clock,

@@ -201,14 +201,10 @@ class LostServers {
 
   // Gives up all that were declared dead at or before `time`.
   void GiveUpUntil(SteadyTime time) {
-    for (auto it = recent_.begin(); it != recent_.end();) {
-      if (it->second <= time) {
-        lost_.insert(it->first);
-        it = recent_.erase(it);
-      } else {
-        ++it;
-      }
+    for (const auto& [server, dead_at] : recent_) {
+      if (dead_at <= time) lost_.insert(server);
     }
+    std::erase_if(recent_, [&](const auto& entry) { return entry.second <= time; });
   }
 
   const std::set<ServerIndex>& lost() const { return lost_; }
