@@ -17,8 +17,6 @@ namespace ballast {
 template <typename Tag, typename Rep>
 class StrongId {
  public:
-  using rep_type = Rep;
-
   constexpr StrongId() = default;
   explicit constexpr StrongId(Rep value) : value_(value) {}
 

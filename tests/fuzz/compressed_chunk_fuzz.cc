@@ -8,6 +8,7 @@
 
 #include "common/base/check.h"
 #include "common/types/chunks/compressed_chunk.h"
+#include "tests/support/decompress_chunk.h"
 
 namespace ballast {
 namespace {

@@ -178,22 +178,6 @@ absl::Status DecompressFrame(const CompressedFrame& frame, absl::string_view sto
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> DecompressChunk(const CompressedChunk& chunk,
-                                            absl::string_view stored) {
-  if (!chunk.valid() || stored.size() != chunk.stored_bytes) {
-    return DamagedCompressedChunk("length");
-  }
-  ASSIGN_OR_RETURN(const FrameIndex index,
-                   FrameIndex::Parse(chunk, stored.substr(chunk.index_offset())));
-  std::string content(chunk.content_bytes, '\0');
-  for (uint64_t offset = 0; offset < content.size(); offset += kFrameContentBytes) {
-    const CompressedFrame frame = index.FrameAt(offset);
-    RETURN_IF_ERROR(DecompressFrame(frame, stored.substr(frame.stored_offset, frame.stored_bytes),
-                                    content.data() + offset));
-  }
-  return content;
-}
-
 absl::StatusOr<bool> LooksCompressible(uint64_t content_bytes, ReadContent read,
                                        uint64_t samples_max) {
   const uint64_t count = std::min(CeilDiv(content_bytes, kProbeIntervalBytes), samples_max);

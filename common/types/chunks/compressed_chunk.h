@@ -71,9 +71,6 @@ class FrameIndex {
 //   DATA_LOSS / CHECKSUM_MISMATCH: `stored` is not that frame; `out` may have been overwritten
 absl::Status DecompressFrame(const CompressedFrame& frame, absl::string_view stored, char* out);
 
-// The whole content, from all stored bytes. Errors as above.
-absl::StatusOr<std::string> DecompressChunk(const CompressedChunk& chunk, absl::string_view stored);
-
 // Exactly `bytes` at this offset of the content.
 using ReadContent = absl::FunctionRef<absl::Status(uint64_t offset, char* out, size_t bytes)>;
 using WriteStored = absl::FunctionRef<absl::Status(uint64_t offset, absl::string_view bytes)>;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "gtest/gtest.h"
+#include "tests/support/decompress_chunk.h"
 #include "tests/support/log_lines.h"
 
 namespace ballast {
