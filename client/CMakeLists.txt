@@ -5,13 +5,13 @@ ballast_library(client_logic
   SOURCES
     client.cc streams.cc
     admin/disk_states.cc admin/maintenance_client.cc admin/member_status.cc admin/redundancy.cc
-    admin/server_names.cc admin/shard_arrival.cc
+    admin/server_names.cc
     backup/backup_file.cc backup/save.cc
     chunk/chunk_transport.cc
     health/capacity.cc health/classes.cc health/cluster_nodes.cc health/findings.cc health/machine_findings.cc
     health/may_stop.cc health/new_objects.cc health/protection.cc health/redundancy_rules.cc health/store_findings.cc
     master/gathering_master_api.cc master/metadata_batch.cc master/metadata_client.cc
-    master/metadata_sessions.cc master/retry_loop.cc master/routing_cache.cc master/shardctl_source.cc
+    master/retry_loop.cc master/routing_cache.cc master/shardctl_source.cc
     master/writer_scope.cc
     object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc object/chunk_reader_decoding.cc
     object/draft_writer.cc object/draft_writer_encoding.cc object/draft_writer_links.cc object/forks.cc

@@ -7,13 +7,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/admin/local_channel.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/peers/dialing.h"
 #include "common/rpc/server/own_address.h"
-#include "common/rpc/server/server_call.h"
 #include "common/rpc/trust/process_security.h"
+#include "common/rpc/unary_call.h"
 #include "common/security/security_directory.h"
 #include "protos/cluster_service.pb.h"
 

@@ -2,14 +2,19 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
+
+#include <grpcpp/create_channel.h>
+#include <grpcpp/security/credentials.h>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
 #include "client/public/options.h"
 #include "common/env/periodic_job.h"
+#include "common/rpc/channel_pool.h"
 #include "common/security/certificates.h"
 
 // How a client process gets its certificate. The result applies to the whole process
@@ -48,5 +53,13 @@ class CredentialsFollower {
 // administrator where it can get them, and else with those of the process.
 decltype(ClientOptions::dial) AdministratorDialer(std::vector<std::string> controllers,
                                                   std::string cluster_id);
+
+// A channel in plain text, whatever the process's security setting. By that a node recognizes the
+// users of its own machine, and takes root and its own user for administrators.
+inline std::shared_ptr<grpc::Channel> MakeLocalChannel(const std::string& address) {
+  // First, because it prepares the process for gRPC.
+  const grpc::ChannelArguments arguments = ControlChannelArguments();
+  return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
+}
 
 }  // namespace ballast::client

@@ -7,7 +7,7 @@
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/clock.h"
-#include "common/env/process_memory.h"
+#include "common/env/memory_budget.h"
 #include "common/metrics/exporter.h"
 #include "gateway/cluster_backend.h"
 #include "gateway/gateway.h"

@@ -11,7 +11,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/files/file_system.h"
 #include "common/env/files/private_files.h"
-#include "common/env/process_memory.h"
+#include "common/env/memory_budget.h"
 #include "common/metrics/exporter.h"
 
 namespace ballast {

@@ -33,7 +33,7 @@
 #include "common/base/rng.h"
 #include "common/cli/command_line.h"
 #include "common/rpc/bulk/bulk_channel.h"
-#include "common/rpc/server/server_call.h"
+#include "common/rpc/unary_call.h"
 
 namespace ballast::bench {
 namespace {

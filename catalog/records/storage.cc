@@ -25,7 +25,6 @@
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/migrations.h"
-#include "common/types/objects/inline_records.h"
 #include "common/types/objects/key.h"
 
 namespace ballast::client {

@@ -29,7 +29,7 @@
 #include "common/env/clock.h"
 #include "common/types/cluster/restore_record.h"
 #include "common/types/error.h"
-#include "common/types/objects/inline_records.h"
+#include "common/types/objects/key.h"
 
 namespace ballast::s3 {
 namespace {

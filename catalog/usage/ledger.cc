@@ -17,7 +17,7 @@
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/objects/inline_records.h"
+#include "common/types/objects/key.h"
 #include "common/types/objects/storage_class.h"
 
 namespace ballast::usage {

@@ -7,7 +7,7 @@
 
 #include "common/base/status_macros.h"
 #include "common/rpc/peers/patience.h"
-#include "common/rpc/server/server_call.h"
+#include "common/rpc/unary_call.h"
 
 namespace ballast::client {
 namespace {

@@ -14,7 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
-#include "common/env/process_memory.h"
+#include "common/env/memory_budget.h"
 
 namespace ballast::client {
 namespace {

@@ -156,6 +156,12 @@ absl::StatusOr<ChunkPages::Page> ChunkPages::Fetch(v1::GetChunksRequest request)
 
 namespace {
 
+// A call costs as much processor time as some hundred KiB do, and longer pieces leave the processor's cache.
+constexpr uint64_t kRemotePieceBytes = MiB(2);
+// A degraded stripe that is read in one piece needs each fragment only once.
+constexpr uint64_t kWholeStripeBytesMax = MiB(8) + kBlockBytes;
+constexpr int kChunksSampled = 4;
+
 // For a range of the stripe's chunk: its data fragments, and for a missing one those that decode it.
 void AddReads(const v1::Stripe& stripe, uint64_t begin, uint64_t end,
               std::vector<UpcomingRead>& reads) {
@@ -202,16 +208,6 @@ std::vector<UpcomingRead> ReadAhead::Take() {
   }
   return reads;
 }
-
-namespace {
-
-// A call costs as much processor time as some hundred KiB do, and longer pieces leave the processor's cache.
-constexpr uint64_t kRemotePieceBytes = MiB(2);
-// A degraded stripe that is read in one piece needs each fragment only once.
-constexpr uint64_t kWholeStripeBytesMax = MiB(8) + kBlockBytes;
-constexpr int kChunksSampled = 4;
-
-}  // namespace
 
 ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& transport,
                              const v1::GetObjectResponse& object, uint64_t range_bytes,

@@ -15,8 +15,8 @@
 #include "client/object/chunk_reader.h"
 #include "client/object/transfer_memory.h"
 #include "common/base/status_macros.h"
+#include "common/env/memory_budget.h"
 #include "common/env/optional_thread.h"
-#include "common/env/process_memory.h"
 #include "common/types/error.h"
 
 namespace ballast::client {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/base/byte_units.h"
-#include "common/env/process_memory.h"
+#include "common/env/memory_budget.h"
 #include "common/types/limits.h"
 
 namespace ballast::client {

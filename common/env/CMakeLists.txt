@@ -1,6 +1,6 @@
 ballast_library(common_env
   SOURCES
-    clock.cc clock_sync.cc executor.cc memory_budget.cc periodic_job.cc process_memory.cc steady_condition.cc
+    clock.cc executor.cc memory_budget.cc periodic_job.cc steady_condition.cc
     files/device_id.cc files/disk_reserve.cc files/file_system.cc files/private_files.cc
     files/system_authorities.cc
     sockets/local_socket.cc sockets/socket_stream.cc sockets/tcp_socket.cc

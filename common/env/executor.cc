@@ -15,7 +15,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/check.h"
 #include "common/env/clock.h"
-#include "common/env/process_memory.h"
+#include "common/env/memory_budget.h"
 #include "common/env/semaphore.h"
 
 namespace ballast {

@@ -36,6 +36,5 @@ if(BALLAST_GRPC)
       stored_members.cc
       log/member_log.cc
       rpc/grpc_raft_transport.cc rpc/member_growth.cc rpc/membership_service.cc
-      storage/snapshot_replacement.cc
     DEPS common_raft_driver common_raft_folder common_routing common_rpc ballast_grpc)
 endif()

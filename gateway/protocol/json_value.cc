@@ -10,8 +10,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "common/base/printable.h"
 #include "common/types/objects/key.h"
-#include "gateway/cut_text.h"
 
 namespace ballast::gateway {
 namespace {

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/master/metadata_client.h"
 #include "common/base/byte_units.h"
+#include "common/base/printable.h"
 #include "common/base/rng.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
@@ -16,7 +17,6 @@
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
-#include "gateway/cut_text.h"
 #include "gateway/remote/cluster_views.h"
 
 namespace ballast::gateway {

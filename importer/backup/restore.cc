@@ -42,7 +42,7 @@
 #include "services/master/metadata/shard/image_records.h"
 #include "services/master/metadata/shard/shard.h"
 #include "services/master/metadata/shard/shard_rebase.h"
-#include "services/shardctl/core/group_layout.h"
+#include "services/shardctl/core/cluster_rules.h"
 
 namespace ballast::backup {
 namespace {

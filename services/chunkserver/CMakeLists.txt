@@ -11,7 +11,7 @@ ballast_library(chunkserver_store
   SOURCES
     store/chunk_store.cc store/chunk_store_containers.cc store/chunk_store_disk.cc store/chunk_store_links.cc
     store/chunk_store_upkeep.cc store/chunk_verification.cc store/chunk_writer.cc store/compaction.cc store/container_file.cc
-    store/container_set.cc store/file_commits.cc store/label_store.cc store/migrations.cc store/recovery.cc
+    store/container_set.cc store/label_store.cc store/migrations.cc store/recovery.cc
     store/server_identity.cc store/stall_monitor.cc store/stored_index.cc
   DEPS chunkserver_core common_env)
 
@@ -30,7 +30,7 @@ if(BALLAST_GRPC)
   # Many chunk servers behind one endpoint, without heartbeats: for those who speak for them.
   ballast_library(chunkserver_server
     SOURCES
-      hosted_servers.cc options.cc store_directory.cc
+      hosted_servers.cc options.cc
       control/grpc_master_streams.cc
       control/copies/grpc_chunk_sources.cc
       rpc/bulk_request.cc rpc/chunk_data_service.cc rpc/data_context.cc rpc/local_service.cc

@@ -23,9 +23,9 @@
 #include "services/chunkserver/control/copies/grpc_chunk_sources.h"
 #include "services/chunkserver/control/post_gate.h"
 #include "services/chunkserver/rpc/chunk_data_service.h"
+#include "services/chunkserver/rpc/data_context.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/server_identity.h"
-#include "services/chunkserver/store_directory.h"
 
 namespace ballast::chunkserver {
 

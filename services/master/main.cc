@@ -3,7 +3,7 @@
 
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/clock_sync.h"
+#include "common/env/clock.h"
 #include "common/env/files/file_system.h"
 #include "common/raft/stored_members.h"
 #include "services/master/options.h"

@@ -1,7 +1,7 @@
 # Libraries and binary of shardctl.
 ballast_library(shardctl_core
   SOURCES
-    core/cluster_rules.cc core/command.cc core/config_machine.cc core/config_table.cc core/group_layout.cc
+    core/cluster_rules.cc core/command.cc core/config_machine.cc core/config_table.cc
     core/pool_table.cc core/protections.cc core/rotation_rules.cc
   DEPS common_types common_routing common_raft_interface)
 

@@ -21,7 +21,6 @@
 #include "common/security/key_files.h"
 #include "common/types/error.h"
 #include "services/shardctl/authority_keys.h"
-#include "services/shardctl/core/group_layout.h"
 
 namespace ballast::shardctl {
 namespace {

@@ -12,7 +12,6 @@
 #include "common/raft/level_rules.h"
 #include "common/raft/rpc/log_backup.h"
 #include "common/security/crypto.h"
-#include "common/security/rotation_steps.h"
 #include "common/security/security_directory.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/cluster/role.h"

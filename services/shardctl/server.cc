@@ -28,7 +28,6 @@
 #include "services/shardctl/control/watch_calls.h"
 #include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
-#include "services/shardctl/core/group_layout.h"
 #include "services/shardctl/core/rotation_rules.h"
 #include "services/shardctl/shardctl_service.h"
 

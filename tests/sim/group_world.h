@@ -11,8 +11,8 @@
 
 #include "common/base/rng.h"
 #include "programs/ballastd/cluster/group_plan.h"
+#include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_table.h"
-#include "services/shardctl/core/group_layout.h"
 
 namespace ballast::standalone {
 

@@ -106,7 +106,7 @@ RULES = [
     (r"programs/", [r"common/", r"client/", r"services/", MESSAGES, STUBS, rf"({'|'.join(UPPER)})/(?!ballast/)"]),
     *[(rf"{top}/", [r"common/", r"client/", MESSAGES, rf"({'|'.join(UPPER[:index + 1])})/"])
       for index, top in enumerate(UPPER)],
-    (GATEWAY_PURE, [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/(cluster_backend|cut_text)\.h"]),
+    (GATEWAY_PURE, [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/cluster_backend\.h"]),
     (r"gateway/protocol/", [BASE, TYPES, ENV, r"gateway/protocol/", r"gateway/\w+\.h"]),
     (r"gateway/remote/", [r"common/", r"client/", MESSAGES, STUBS, r"gateway/remote/", r"gateway/\w+\.h"]),
     (r"gateway/embedded/",

@@ -17,7 +17,7 @@
 #include "admin/command_json.h"
 #include "admin/views.h"
 #include "catalog/protocol/request.h"
-#include "client/admin/shard_arrival.h"
+#include "client/admin/maintenance_client.h"
 #include "client/master/retry_loop.h"
 #include "client/pool/pool_ring.h"
 #include "client/public/cancellation.h"

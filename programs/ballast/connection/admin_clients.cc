@@ -30,7 +30,6 @@
 #include "admin/message_json.h"
 #include "admin/methods/call.h"
 #include "catalog/protocol/url.h"
-#include "client/admin/local_channel.h"
 #include "client/credentials.h"
 #include "client/public/cancellation.h"
 #include "common/base/byte_units.h"

@@ -39,7 +39,7 @@
 #include "common/rpc/peers/health_check.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/server/own_address.h"
-#include "common/rpc/server/server_call.h"
+#include "common/rpc/unary_call.h"
 #include "common/security/crypto.h"
 #include "common/security/security_directory.h"
 #include "common/types/cluster/nodes.h"

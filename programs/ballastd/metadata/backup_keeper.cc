@@ -22,7 +22,6 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/clock_sync.h"
 #include "common/mirror/tree_copy.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/peers/dialing.h"

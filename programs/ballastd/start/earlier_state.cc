@@ -10,7 +10,7 @@
 #include "catalog/records/records.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/clock_sync.h"
+#include "common/env/clock.h"
 #include "common/env/optional_thread.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/record.h"

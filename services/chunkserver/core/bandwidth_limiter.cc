@@ -15,6 +15,9 @@ constexpr uint64_t kPieceBytesMax = KiB(512);
 // A piece is at most this part of what passes in a second: 2.5 %.
 constexpr uint64_t kPiecesPerSecondMin = 40;
 
+constexpr int kCalmPeriodsToGrow = 3;
+constexpr int kCalmPeriodsToEnd = 10;
+
 }  // namespace
 
 uint64_t BandwidthLimiter::PieceBytes() const {
@@ -245,13 +248,6 @@ absl::Duration SeekBudget::PauseAfter(absl::Duration busy, uint64_t requests) {
   if (std::exchange(requests_, requests) == requests) return absl::ZeroDuration();
   return std::min(busy * (parts_ - 1), kPauseMax);
 }
-
-namespace {
-
-constexpr int kCalmPeriodsToGrow = 3;
-constexpr int kCalmPeriodsToEnd = 10;
-
-}  // namespace
 
 void YieldingRate::OnPeriod(bool congested, uint64_t measured) {
   if (congested) {

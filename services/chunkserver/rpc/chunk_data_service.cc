@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "common/env/process_memory.h"
+#include "common/env/memory_budget.h"
 #include "common/rpc/bulk/raw_block_codec.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/server/direct_call.h"

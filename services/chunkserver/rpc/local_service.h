@@ -14,7 +14,6 @@
 #include "common/types/chunks/local_chunk.h"
 #include "protos/internal/chunkserver_local.pb.h"
 #include "services/chunkserver/rpc/data_context.h"
-#include "services/chunkserver/store_directory.h"
 
 namespace ballast::chunkserver {
 

@@ -15,7 +15,6 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/objects/buckets.h"
-#include "common/types/objects/inline_records.h"
 #include "common/types/objects/key.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/history/deleted_entries.h"

@@ -7,7 +7,7 @@
 #include "common/base/printable.h"
 #include "common/env/clock.h"
 #include "common/env/files/device_id.h"
-#include "common/env/process_memory.h"
+#include "common/env/memory_budget.h"
 #include "common/types/objects/key.h"
 #include "services/master/leader/objects/batch_call.h"
 #include "services/master/leader/objects/object_reads.h"

@@ -15,8 +15,8 @@
 #include "common/types/limits.h"
 #include "protos/common.pb.h"
 #include "protos/internal/shardctl_log.pb.h"
+#include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/command.h"
-#include "services/shardctl/core/group_layout.h"
 #include "services/shardctl/core/protections.h"
 #include "services/shardctl/core/rotation_rules.h"
 

@@ -13,7 +13,7 @@
 #include "common/types/ids.h"
 #include "common/types/objects/events.h"
 #include "gtest/gtest.h"
-#include "services/master/leader/objects/target_reservations.h"
+#include "services/master/leader/objects/event_delivery.h"
 #include "tests/unit/services/master/metadata/machine_fixture.h"
 
 namespace ballast::master {

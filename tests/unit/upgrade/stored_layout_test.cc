@@ -11,8 +11,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "protos/cluster_service.pb.h"
+#include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
-#include "services/shardctl/core/group_layout.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::shardctl {

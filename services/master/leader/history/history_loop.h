@@ -11,7 +11,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "common/env/clock.h"
-#include "common/env/clock_sync.h"
 #include "common/env/executor.h"
 #include "protos/master_status.pb.h"
 #include "services/master/leader/proposer.h"

@@ -22,6 +22,9 @@ namespace {
 
 using Finding = v1::FsckResponse::Finding;
 
+// Of a whole search, so that its caller gets a response in time.
+constexpr uint64_t kVisitsMax = 200'000;
+
 constexpr ServerIndex kNoServer(0);
 // Looked at in one call, so that it takes about a millisecond.
 constexpr size_t kExaminedMax = 4096;
@@ -469,13 +472,6 @@ void DeepCheck::Step() {
     call->done(std::move(call->results));
   }
 }
-
-namespace {
-
-// Of a whole search, so that its caller gets a response in time.
-constexpr uint64_t kVisitsMax = 200'000;
-
-}  // namespace
 
 ChunkOwnerSearch::ChunkOwnerSearch(const std::set<ChunkHandle>& handles) {
   for (const ChunkHandle handle : handles) wanted_[handle.shard()].insert(handle.sequence());

@@ -14,6 +14,14 @@ namespace {
 
 constexpr size_t kNotedMax = 65536;
 
+constexpr int kRepeatedFailures = 3;
+constexpr int kCountedFailuresMax = 32;
+constexpr int64_t kPauseFactorOfFew = 12;
+constexpr absl::Duration kChunkPauseMax = absl::Hours(1);
+constexpr absl::Duration kStuckAfter = absl::Minutes(2);
+constexpr int kPrunedPerStep = 256;
+constexpr size_t kStuckErrorBytesMax = 300;
+
 size_t Index(NeedClass need) { return static_cast<size_t>(need); }
 
 }  // namespace
@@ -248,18 +256,6 @@ bool LossBreaker::ShouldOpen() const {
   }
   return false;
 }
-
-namespace {
-
-constexpr int kRepeatedFailures = 3;
-constexpr int kCountedFailuresMax = 32;
-constexpr int64_t kPauseFactorOfFew = 12;
-constexpr absl::Duration kChunkPauseMax = absl::Hours(1);
-constexpr absl::Duration kStuckAfter = absl::Minutes(2);
-constexpr int kPrunedPerStep = 256;
-constexpr size_t kStuckErrorBytesMax = 300;
-
-}  // namespace
 
 void FailingChunks::OnFailure(ChunkHandle chunk, const absl::Status& error,
                               absl::Duration first_pause, SteadyTime now) {

@@ -7,7 +7,6 @@
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/limits.h"
-#include "common/types/objects/inline_records.h"
 #include "common/types/objects/key.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/shard/image_records.h"

@@ -12,7 +12,7 @@
 #include "client/client.h"
 #include "common/base/rng.h"
 #include "common/metrics/samples.h"
-#include "common/types/objects/inline_records.h"
+#include "common/types/objects/key.h"
 #include "s3/endpoint.h"
 #include "s3/observe/usage_meter.h"
 #include "tests/integration/s3/handlers/handler_case.h"

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "common/base/byte_units.h"
-#include "common/env/process_memory.h"
 #include "common/rpc/rpc_limits.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

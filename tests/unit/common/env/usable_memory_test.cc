@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/process_memory.h"
 
 #include <unistd.h>
 
@@ -7,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "common/env/memory_budget.h"
 #include "gtest/gtest.h"
 
 namespace ballast {

@@ -14,8 +14,8 @@
 #include "gtest/gtest.h"
 #include "programs/ballastd/cluster/group_plan.h"
 #include "programs/ballastd/membership/recovery_plan.h"
+#include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
-#include "services/shardctl/core/group_layout.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::standalone {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/security/rotation_steps.h"
 
 #include <string>
 #include <vector>
 
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
+#include "common/security/security_directory.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/leader/objects/change_feed.h"
 
 #include <optional>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "services/master/leader/objects/event_delivery.h"
 
 namespace ballast::master {
 namespace {

@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "common/types/objects/events.h"
+#include "services/master/leader/objects/event_delivery.h"
 #include "services/master/leader/objects/object_reads.h"
-#include "services/master/leader/objects/target_reservations.h"
 #include "services/master/metadata/events/event_calls.h"
 #include "services/master/metadata/shard/image_records.h"
 #include "services/master/metadata/shard/shard_rebase.h"

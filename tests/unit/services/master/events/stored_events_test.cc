@@ -9,7 +9,7 @@
 #include "common/types/objects/events.h"
 #include "services/master/leader/history/history_loop.h"
 #include "services/master/leader/migration_loop.h"
-#include "services/master/leader/objects/target_reservations.h"
+#include "services/master/leader/objects/event_delivery.h"
 #include "services/master/metadata/events/event_calls.h"
 #include "services/master/metadata/shard/image_records.h"
 #include "services/master/metadata/shard/shard_rebase.h"

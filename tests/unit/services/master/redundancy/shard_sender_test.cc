@@ -2,7 +2,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "common/types/objects/inline_records.h"
+#include "common/types/objects/key.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/services/master/redundancy/object_world.h"
