@@ -257,15 +257,6 @@ absl::StatusOr<std::vector<Bucket>> Buckets::SelectUnlessPlain(Filter wanted) {
                        [wanted](const Bucket& one) { return one.view.empty() && wanted(one); });
 }
 
-absl::StatusOr<std::vector<Bucket>> Buckets::SelectRecords(bool with_plain, Filter wanted) {
-  std::vector<Bucket> buckets;
-  RETURN_IF_ERROR(Scan(client::ListOptions(), with_plain, wanted, [&buckets](Bucket&& bucket) {
-    buckets.push_back(std::move(bucket));
-    return true;
-  }));
-  return buckets;
-}
-
 absl::StatusOr<uint64_t> Buckets::Count() {
   uint64_t count = 0;
   const auto reads = [&count](const v1::ObjectInfo& object) {
@@ -322,8 +313,8 @@ absl::Status Buckets::ScanRecords(const client::ListOptions& range, Visitor visi
   return absl::OkStatus();
 }
 
-absl::Status Buckets::Scan(client::ListOptions range, bool with_plain, Filter wanted,
-                           Visitor visit) {
+absl::StatusOr<std::vector<Bucket>> Buckets::SelectRecords(bool with_plain, Filter wanted) {
+  std::vector<Bucket> buckets;
   const uint64_t epoch = epoch_;
   const auto reads = [with_plain](const v1::ObjectInfo& object) {
     return with_plain || MetadataOf(object, kPlainBucketEntry) != "1";
@@ -333,10 +324,13 @@ absl::Status Buckets::Scan(client::ListOptions range, bool with_plain, Filter wa
     Bucket bucket = BucketOfRecord(name, record, epoch);
     if (bucket.state == Bucket::State::kDeleted || !wanted(bucket)) return true;
     if (bucket.generation != 0) ParseSettings(bucket);
-    return visit(std::move(bucket));
+    buckets.push_back(std::move(bucket));
+    return true;
   };
-  range.cancel = cancel_;
-  return client::Records(client_, client::kBucketDirectory).Scan(std::move(range), reads, add);
+  client::ListOptions all;
+  all.cancel = cancel_;
+  RETURN_IF_ERROR(client::Records(client_, client::kBucketDirectory).Scan(all, reads, add));
+  return buckets;
 }
 
 }  // namespace ballast::s3

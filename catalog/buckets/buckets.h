@@ -110,7 +110,6 @@ class Buckets {
   absl::StatusOr<Bucket> Load(const std::string& name);
   void ParseSettings(Bucket& bucket);
   absl::StatusOr<std::vector<Bucket>> SelectRecords(bool with_plain, Filter wanted);
-  absl::Status Scan(client::ListOptions range, bool with_plain, Filter wanted, Visitor visit);
   // Replaces bucket.generation, and updates it. False if the record has another one.
   absl::StatusOr<bool> Store(Bucket& bucket);
   // Fails if some group does not respond, before a record promises rules.

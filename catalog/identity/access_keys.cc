@@ -341,7 +341,7 @@ absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation,
   return status;
 }
 
-absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::string* user) {
+absl::StatusOr<std::vector<AccessKey>> AccessKeys::ReadAll(const std::string* user) {
   std::set<std::string> of_user;
   const auto may_fit = [&](const v1::ObjectInfo& object) {
     for (const auto& entry : object.metadata()) {
@@ -351,13 +351,13 @@ absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::s
     }
     return true;
   };
-  std::vector<Stored> keys;
+  std::vector<AccessKey> keys;
   const auto add = [&](const std::string& id, const auto& sealed) -> absl::Status {
     if (sealed.ok() && (user == nullptr || sealed->key.user == *user)) {
-      ASSIGN_OR_RETURN(keys.emplace_back().key, UnsealKey(*sealed, sealing_keys_));
+      ASSIGN_OR_RETURN(keys.emplace_back(), UnsealKey(*sealed, sealing_keys_));
     } else if (!sealed.ok() && user != nullptr && !user->empty() && of_user.contains(id)) {
       // It may become readable again, so it has to be removed with its user.
-      keys.emplace_back().key = {.id = id, .user = *user, .disabled = true};
+      keys.push_back({.id = id, .user = *user, .disabled = true});
     }
     return absl::OkStatus();
   };
@@ -366,20 +366,10 @@ absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::s
 }
 
 absl::StatusOr<std::vector<AccessKey>> AccessKeys::ListOf(const std::string& user) {
-  ASSIGN_OR_RETURN(std::vector<Stored> all, ReadAll(&user));
-  std::vector<AccessKey> keys;
-  keys.reserve(all.size());
-  for (Stored& stored : all) keys.push_back(std::move(stored.key));
-  return keys;
+  return ReadAll(&user);
 }
 
-absl::StatusOr<std::vector<AccessKey>> AccessKeys::List() {
-  ASSIGN_OR_RETURN(std::vector<Stored> all, ReadAll());
-  std::vector<AccessKey> keys;
-  keys.reserve(all.size());
-  for (Stored& stored : all) keys.push_back(std::move(stored.key));
-  return keys;
-}
+absl::StatusOr<std::vector<AccessKey>> AccessKeys::List() { return ReadAll(); }
 
 absl::Status AccessKeys::SealAll() {
   ASSIGN_OR_RETURN(const SealingKeys::Keys sealing, sealing_keys_.Fetch());
@@ -429,14 +419,9 @@ absl::StatusOr<AccessKeys::Stored> AccessKeys::Read(const std::string& id) {
     return NoSuchKey(id);
   }
   const absl::StatusOr<Records::Record> record = KeyRecords(client_).Read(id);
-  if (record.ok()) return Open(id, record->text, record->generation);
-  return absl::IsNotFound(record.status()) ? NoSuchKey(id) : record.status();
-}
-
-absl::StatusOr<AccessKeys::Stored> AccessKeys::Open(const std::string& id, const std::string& text,
-                                                    uint64_t generation) {
-  ASSIGN_OR_RETURN(const SealedKey sealed, Decode(id, text));
-  Stored stored{.generation = generation, .creators = sealed.creators};
+  if (!record.ok()) return absl::IsNotFound(record.status()) ? NoSuchKey(id) : record.status();
+  ASSIGN_OR_RETURN(const SealedKey sealed, Decode(id, record->text));
+  Stored stored{.generation = record->generation, .creators = sealed.creators};
   ASSIGN_OR_RETURN(stored.key, UnsealKey(sealed, sealing_keys_, &stored.sealed_with));
   return stored;
 }

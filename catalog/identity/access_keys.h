@@ -93,9 +93,8 @@ class AccessKeys {
   };
 
   absl::StatusOr<Stored> Read(const std::string& id);
-  absl::StatusOr<Stored> Open(const std::string& id, const std::string& text, uint64_t generation);
   // Null: of all users.
-  absl::StatusOr<std::vector<Stored>> ReadAll(const std::string* user = nullptr);
+  absl::StatusOr<std::vector<AccessKey>> ReadAll(const std::string* user = nullptr);
   // `generation`: the one to replace; 0: none. Without `creators`, the stored ones are kept.
   absl::Status Write(const AccessKey& key, uint64_t generation,
                      const std::vector<std::string>& creators = {});
