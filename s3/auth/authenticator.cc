@@ -65,16 +65,6 @@ std::string TokenOf(const Request& request, const Query& query) {
 
 }  // namespace
 
-Authenticator::Authenticator(AuthenticatorOptions options, SecretOfKey secret_of_key)
-    : Authenticator(
-          std::move(options),
-          KeyStore{[find = std::move(secret_of_key)](
-                       absl::string_view id, absl::string_view) -> absl::StatusOr<std::string> {
-            std::optional<std::string> secret = find(id);
-            if (!secret.has_value()) return absl::NotFoundError("no such access key");
-            return *std::move(secret);
-          }}) {}
-
 Authenticator::Authenticator(AuthenticatorOptions options, KeyStore store)
     : options_(std::move(options)), store_(std::move(store)) {}
 

@@ -84,17 +84,13 @@ struct AuthenticatorOptions {
 // does not allow what is asked, and for V2 where it is off.
 class Authenticator {
  public:
-  // The secret of an access key; absent if there is no such key. Thread-safe.
-  using SecretOfKey = std::function<std::optional<std::string>(absl::string_view access_key_id)>;
-
-  // The same for a store that can fail: NOT_FOUND if there is no such key. Other errors are passed on.
+  // The secret of an access key. NOT_FOUND if there is no such key. Other errors are passed on. Thread-safe.
   struct KeyStore {
     std::function<absl::StatusOr<std::string>(absl::string_view access_key_id,
                                               absl::string_view session_token)>
         find_secret;
   };
 
-  Authenticator(AuthenticatorOptions options, SecretOfKey secret_of_key);
   Authenticator(AuthenticatorOptions options, KeyStore store);
 
   // Reads the head alone. What the signature says of the body is checked by Payload.

@@ -55,7 +55,9 @@ std::string Understand(absl::string_view bytes, size_t step) {
   ParseCopySource(request.Get("x-amz-copy-source")).IgnoreError();
 
   Authenticator authenticator({.allow_v2 = true, .domains = {"localhost"}},
-                              [](absl::string_view) { return "secret"; });
+                              Authenticator::KeyStore{[](absl::string_view, absl::string_view) {
+                                return std::string("secret");
+                              }});
   const absl::Time then = absl::FromUnixSeconds(1369353600);  // 2013-05-24
   auto caller = authenticator.Authenticate(request, then);
   absl::StrAppend(&result, caller.ok() ? caller->access_key_id : NameOf(caller.status()));

@@ -18,11 +18,13 @@ const absl::Time kThen = absl::FromCivil(absl::CivilSecond(2013, 5, 24), absl::U
 class AuthenticatorTest : public testing::Test {
  protected:
   Authenticator Make(bool allow_v2 = true) {
+    const auto find = [this](absl::string_view key,
+                             absl::string_view) -> absl::StatusOr<std::string> {
+      if (key != "AKIAIOSFODNN7EXAMPLE") return absl::NotFoundError("no such access key");
+      return secret_;
+    };
     return Authenticator({.allow_v2 = allow_v2, .domains = {"s3.amazonaws.com"}},
-                         [this](absl::string_view key) -> std::optional<std::string> {
-                           return key == "AKIAIOSFODNN7EXAMPLE" ? std::optional(secret_)
-                                                                : std::nullopt;
-                         });
+                         Authenticator::KeyStore{find});
   }
   // The access key, or the name of the error.
   std::string Ask(const std::string& head, absl::Time now = kThen, bool allow_v2 = true) {
