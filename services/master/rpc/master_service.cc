@@ -129,9 +129,8 @@ void MasterService::ForgetRepairedDamage() {
 
 // --- sessions ------------------------------------------------------------------------------------
 
-grpc::ServerUnaryReactor* MasterService::OpenSessions(Context* context,
-                                                      const v1::OpenSessionsRequest* request,
-                                                      v1::OpenSessionsResponse* response) {
+Reactor* MasterService::OpenSessions(Context* context, const v1::OpenSessionsRequest* request,
+                                     v1::OpenSessionsResponse* response) {
   const auto work = [this, request, response](UnaryAnswer answer) {
     std::vector<mlog::Command> commands;
     for (uint32_t shard : request->shards()) {
@@ -156,9 +155,8 @@ grpc::ServerUnaryReactor* MasterService::OpenSessions(Context* context,
   return AsLeader(context, Check(*request, machine_.shard_count()), work);
 }
 
-grpc::ServerUnaryReactor* MasterService::CloseSessions(Context* context,
-                                                       const v1::CloseSessionsRequest* request,
-                                                       v1::CloseSessionsResponse*) {
+Reactor* MasterService::CloseSessions(Context* context, const v1::CloseSessionsRequest* request,
+                                      v1::CloseSessionsResponse*) {
   const auto work = [this, request](UnaryAnswer answer) {
     std::vector<mlog::Command> commands;
     for (uint64_t id : request->session_ids()) {
@@ -176,8 +174,8 @@ grpc::ServerUnaryReactor* MasterService::CloseSessions(Context* context,
 
 // --- batches -------------------------------------------------------------------------------------
 
-grpc::ServerUnaryReactor* MasterService::Batch(Context* context, const v1::BatchRequest* request,
-                                               v1::BatchResponse* response) {
+Reactor* MasterService::Batch(Context* context, const v1::BatchRequest* request,
+                              v1::BatchResponse* response) {
   absl::Status checked = CheckSettingsKnown();
   if (checked.ok()) checked = Check(*request, machine_.shard_count(), settings());
   checked.Update(CheckMayRun(*context, *request));
@@ -216,9 +214,8 @@ grpc::ServerUnaryReactor* MasterService::Batch(Context* context, const v1::Batch
 
 // --- reads ---------------------------------------------------------------------------------------
 
-grpc::ServerUnaryReactor* MasterService::StatObject(Context* context,
-                                                    const v1::StatObjectRequest* request,
-                                                    v1::StatObjectResponse* response) {
+Reactor* MasterService::StatObject(Context* context, const v1::StatObjectRequest* request,
+                                   v1::StatObjectResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
   return ReadKeyAsLeader(
@@ -229,9 +226,8 @@ grpc::ServerUnaryReactor* MasterService::StatObject(Context* context,
       });
 }
 
-grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
-                                                   const v1::GetObjectRequest* request,
-                                                   v1::GetObjectResponse* response) {
+Reactor* MasterService::GetObject(Context* context, const v1::GetObjectRequest* request,
+                                  v1::GetObjectResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
   return ReadKeyAsLeader(
@@ -243,9 +239,8 @@ grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
       });
 }
 
-grpc::ServerUnaryReactor* MasterService::GetChunks(Context* context,
-                                                   const v1::GetChunksRequest* request,
-                                                   v1::GetChunksResponse* response) {
+Reactor* MasterService::GetChunks(Context* context, const v1::GetChunksRequest* request,
+                                  v1::GetChunksResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
   return ReadKeyAsLeader(
@@ -254,9 +249,8 @@ grpc::ServerUnaryReactor* MasterService::GetChunks(Context* context,
       [this, request, response] { return ReadChunks(machine_, view_, *request, *response); });
 }
 
-grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,
-                                                     const v1::ListObjectsRequest* request,
-                                                     v1::ListObjectsResponse* response) {
+Reactor* MasterService::ListObjects(Context* context, const v1::ListObjectsRequest* request,
+                                    v1::ListObjectsResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->prefix()));
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
@@ -275,17 +269,17 @@ grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,
 
 // --- chunk servers and status --------------------------------------------------------------------
 
-grpc::ServerUnaryReactor* MasterService::ReportBadReplica(
-    Context* context, const v1::ReportBadReplicaRequest* request, v1::ReportBadReplicaResponse*) {
+Reactor* MasterService::ReportBadReplica(Context* context,
+                                         const v1::ReportBadReplicaRequest* request,
+                                         v1::ReportBadReplicaResponse*) {
   return AskLeader(context, absl::OkStatus(), [this, request] {
     view_.ReportBadReplica(ChunkHandle(request->handle()), request->server_id());
     return absl::OkStatus();
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::ListServers(Context* context,
-                                                     const v1::ListServersRequest* request,
-                                                     v1::ListServersResponse* response) {
+Reactor* MasterService::ListServers(Context* context, const v1::ListServersRequest* request,
+                                    v1::ListServersResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, request, response] {
     for (v1::ServerStatus& server : leader().report.Servers()) {
       if (request->with_removed() || server.admin_state() != v1::SERVER_STATE_REMOVED) {
@@ -327,9 +321,8 @@ v1::NodeStorageStatus MasterService::DescribeNodeStorage() const {
   return status;
 }
 
-grpc::ServerUnaryReactor* MasterService::GetGroupStatus(Context* context,
-                                                        const v1::GetGroupStatusRequest*,
-                                                        v1::GetGroupStatusResponse* response) {
+Reactor* MasterService::GetGroupStatus(Context* context, const v1::GetGroupStatusRequest*,
+                                       v1::GetGroupStatusResponse* response) {
   return rpcs_.Start(context, [this, response](UnaryAnswer answer) {
     // Until there is a log, the machine may be in the hands of its recovery.
     if (!rpcs_.DescribeMember(*response)) {

@@ -26,6 +26,8 @@
 
 namespace ballast::master {
 
+using Reactor = MasterService::Reactor;
+
 // The finding of `ballast status`, if there are such objects.
 inline std::optional<NodeReport> ReportOf(const LostObjects& lost) {
   constexpr size_t kShownMax = 5;
@@ -45,8 +47,7 @@ inline std::optional<NodeReport> ReportOf(const LostObjects& lost) {
 }
 
 template <typename Work>
-grpc::ServerUnaryReactor* MasterService::AsLeader(Context* context, const absl::Status& checked,
-                                                  Work work) {
+Reactor* MasterService::AsLeader(Context* context, const absl::Status& checked, Work work) {
   // What is malformed is so everywhere; that it is not ready is for a leader to say.
   const bool malformed = ReasonOf(checked) != v1::REASON_NOT_READY;
   return rpcs_.Start(context, malformed ? checked : absl::OkStatus(),
@@ -63,8 +64,7 @@ grpc::ServerUnaryReactor* MasterService::AsLeader(Context* context, const absl::
 }
 
 template <typename Ask>
-grpc::ServerUnaryReactor* MasterService::AskLeader(Context* context, const absl::Status& checked,
-                                                   Ask ask) {
+Reactor* MasterService::AskLeader(Context* context, const absl::Status& checked, Ask ask) {
   return AsLeader(context, checked,
                   [ask = std::move(ask)](UnaryAnswer answer) mutable { answer.Finish(ask()); });
 }
@@ -88,8 +88,7 @@ void MasterService::ReadBehindBarrier(UnaryAnswer answer, Read read) {
 }
 
 template <typename Read>
-grpc::ServerUnaryReactor* MasterService::ReadAsLeader(Context* context, const absl::Status& checked,
-                                                      Read read) {
+Reactor* MasterService::ReadAsLeader(Context* context, const absl::Status& checked, Read read) {
   return AsLeader(context, checked, [this, read = std::move(read)](UnaryAnswer answer) mutable {
     ReadBehindBarrier(std::move(answer), std::move(read));
   });
@@ -107,9 +106,8 @@ void MasterService::AfterPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer
 
 // The plan is made behind the barrier, so that a read finds what it has cached before any other call runs.
 template <typename Plan, typename Read>
-grpc::ServerUnaryReactor* MasterService::ReadKeyAsLeader(Context* context,
-                                                         const absl::Status& checked, Plan plan,
-                                                         Read read) {
+Reactor* MasterService::ReadKeyAsLeader(Context* context, const absl::Status& checked, Plan plan,
+                                        Read read) {
   return AsLeader(context, checked, [this, plan, read](UnaryAnswer answer) {
     LeadBehindBarrier(std::move(answer), [this, plan, read](UnaryAnswer behind) {
       std::vector<Prefetch> loads;
@@ -150,8 +148,8 @@ void MasterService::Propose(mlog::Command command, UnaryAnswer answer, Fill fill
 }
 
 template <typename MakeCommand, typename Fill>
-grpc::ServerUnaryReactor* MasterService::Mutate(Context* context, const absl::Status& checked,
-                                                MakeCommand make_command, Fill fill) {
+Reactor* MasterService::Mutate(Context* context, const absl::Status& checked,
+                               MakeCommand make_command, Fill fill) {
   mlog::Command command;
   if (checked.ok()) command = make_command();
   return AsLeader(
@@ -168,8 +166,8 @@ grpc::ServerUnaryReactor* MasterService::Mutate(Context* context, const absl::St
 }
 
 template <typename Request, typename Fill>
-grpc::ServerUnaryReactor* MasterService::MutateKey(Context* context, const Request& request,
-                                                   const absl::Status& allowed, Fill fill) {
+Reactor* MasterService::MutateKey(Context* context, const Request& request,
+                                  const absl::Status& allowed, Fill fill) {
   absl::Status checked = Check(request, machine_.shard_count());
   checked.Update(CheckSettingsKnown());
   checked.Update(allowed);

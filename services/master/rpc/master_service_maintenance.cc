@@ -52,9 +52,8 @@ absl::Status Check(const v1::ExplainRequest& request) {
 
 }  // namespace
 
-MasterService::Reactor* MasterService::GetMaintenance(Context* context,
-                                                      const v1::GetMaintenanceRequest* request,
-                                                      v1::GetMaintenanceResponse* response) {
+Reactor* MasterService::GetMaintenance(Context* context, const v1::GetMaintenanceRequest* request,
+                                       v1::GetMaintenanceResponse* response) {
   return AskLeader(context, CheckMovesShown(request->moves_shown()), [this, request, response] {
     *response = leader().report.State(request->moves_shown());
     if (node_storage_) HoldDrainsForMetadata(DescribeNodeStorage(), *response);
@@ -71,9 +70,8 @@ MasterService::Reactor* MasterService::GetMaintenance(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::PlanRebalance(Context* context,
-                                                     const v1::PlanRebalanceRequest* request,
-                                                     v1::PlanRebalanceResponse* response) {
+Reactor* MasterService::PlanRebalance(Context* context, const v1::PlanRebalanceRequest* request,
+                                      v1::PlanRebalanceResponse* response) {
   return AsLeader(context, CheckMovesShown(request->moves_shown()),
                   [this, request, response](UnaryAnswer answer) mutable {
                     leader().report.PlanRebalance(
@@ -86,9 +84,8 @@ MasterService::Reactor* MasterService::PlanRebalance(Context* context,
                   });
 }
 
-MasterService::Reactor* MasterService::StartRebalance(Context* context,
-                                                      const v1::StartRebalanceRequest*,
-                                                      v1::StartRebalanceResponse* response) {
+Reactor* MasterService::StartRebalance(Context* context, const v1::StartRebalanceRequest*,
+                                       v1::StartRebalanceResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, response] {
     leader().rebalance.Start();
     *response->mutable_state() = leader().report.Rebalance(0);
@@ -96,9 +93,8 @@ MasterService::Reactor* MasterService::StartRebalance(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::StopRebalance(Context* context,
-                                                     const v1::StopRebalanceRequest*,
-                                                     v1::StopRebalanceResponse* response) {
+Reactor* MasterService::StopRebalance(Context* context, const v1::StopRebalanceRequest*,
+                                      v1::StopRebalanceResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, response] {
     leader().rebalance.Stop();
     *response->mutable_state() = leader().report.Rebalance(0);
@@ -106,17 +102,16 @@ MasterService::Reactor* MasterService::StopRebalance(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::ReleaseLossBreaker(Context* context,
-                                                          const v1::ReleaseLossBreakerRequest*,
-                                                          v1::ReleaseLossBreakerResponse*) {
+Reactor* MasterService::ReleaseLossBreaker(Context* context, const v1::ReleaseLossBreakerRequest*,
+                                           v1::ReleaseLossBreakerResponse*) {
   return AskLeader(context, absl::OkStatus(), [this] {
     leader().repair.ReleaseBreaker();
     return absl::OkStatus();
   });
 }
 
-MasterService::Reactor* MasterService::Explain(Context* context, const v1::ExplainRequest* request,
-                                               v1::ExplainResponse* response) {
+Reactor* MasterService::Explain(Context* context, const v1::ExplainRequest* request,
+                                v1::ExplainResponse* response) {
   const auto read = [this, request, response]() -> absl::Status {
     if (request->what_case() == v1::ExplainRequest::kServerId) {
       ASSIGN_OR_RETURN(*response, leader().report.ExplainServer(request->server_id()));
@@ -169,8 +164,8 @@ MasterService::Reactor* MasterService::Explain(Context* context, const v1::Expla
   });
 }
 
-MasterService::Reactor* MasterService::Fsck(Context* context, const v1::FsckRequest* request,
-                                            v1::FsckResponse* response) {
+Reactor* MasterService::Fsck(Context* context, const v1::FsckRequest* request,
+                             v1::FsckResponse* response) {
   return AsLeader(context, absl::OkStatus(), [this, request, response](UnaryAnswer answer) {
     const ChunkHandle after(request->after_handle());
     const auto respond = [response](UnaryAnswer to) {
@@ -186,9 +181,9 @@ MasterService::Reactor* MasterService::Fsck(Context* context, const v1::FsckRequ
   });
 }
 
-MasterService::Reactor* MasterService::PurgeQuarantined(Context* context,
-                                                        const v1::PurgeQuarantinedRequest* request,
-                                                        v1::PurgeQuarantinedResponse*) {
+Reactor* MasterService::PurgeQuarantined(Context* context,
+                                         const v1::PurgeQuarantinedRequest* request,
+                                         v1::PurgeQuarantinedResponse*) {
   if (request->interrupted_writes()) {
     return AsLeader(context, absl::OkStatus(), [this](UnaryAnswer answer) {
       leader().inherited_spares.Purge(FinishWithHint(rpcs_, std::move(answer)));
@@ -199,9 +194,8 @@ MasterService::Reactor* MasterService::PurgeQuarantined(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::FreeDoomed(Context* context,
-                                                  const v1::FreeDoomedRequest* request,
-                                                  v1::FreeDoomedResponse* response) {
+Reactor* MasterService::FreeDoomed(Context* context, const v1::FreeDoomedRequest* request,
+                                   v1::FreeDoomedResponse* response) {
   if (request->has_retained_age_ms()) {
     return AsLeader(
         context, ValidatePrefix(request->retained_bucket()), [this, request](UnaryAnswer answer) {
@@ -225,9 +219,8 @@ MasterService::Reactor* MasterService::FreeDoomed(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::GetGroupClock(Context* context,
-                                                     const v1::GetGroupClockRequest*,
-                                                     v1::GetGroupClockResponse* response) {
+Reactor* MasterService::GetGroupClock(Context* context, const v1::GetGroupClockRequest*,
+                                      v1::GetGroupClockResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, response] {
     if (starts_on_old_copy) return NotReadyError("the node is starting", absl::Milliseconds(100));
     *response = leader().wall_clock.Describe(member_.directory().settings().grace_ms());
@@ -235,16 +228,16 @@ MasterService::Reactor* MasterService::GetGroupClock(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::ConfirmGroupClock(
-    Context* context, const v1::ConfirmGroupClockRequest* request, v1::ConfirmGroupClockResponse*) {
+Reactor* MasterService::ConfirmGroupClock(Context* context,
+                                          const v1::ConfirmGroupClockRequest* request,
+                                          v1::ConfirmGroupClockResponse*) {
   return AsLeader(context, absl::OkStatus(), [this, request](UnaryAnswer answer) {
     leader().wall_clock.Confirm(request->unix_ms(), FinishWithHint(rpcs_, std::move(answer)));
   });
 }
 
-MasterService::Reactor* MasterService::ReclaimSpace(Context* context,
-                                                    const v1::ReclaimSpaceRequest*,
-                                                    v1::ReclaimSpaceResponse* response) {
+Reactor* MasterService::ReclaimSpace(Context* context, const v1::ReclaimSpaceRequest*,
+                                     v1::ReclaimSpaceResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, response] {
     leader().space.OnRequest();
     response->set_in_progress(leader().space.InProgress());
@@ -252,9 +245,8 @@ MasterService::Reactor* MasterService::ReclaimSpace(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::CountCopies(Context* context,
-                                                   const v1::CountCopiesRequest* request,
-                                                   v1::CountCopiesResponse* response) {
+Reactor* MasterService::CountCopies(Context* context, const v1::CountCopiesRequest* request,
+                                    v1::CountCopiesResponse* response) {
   return AsLeader(context, absl::OkStatus(), [this, request, response](UnaryAnswer answer) {
     if (const absl::Status& salvage = machine_.salvage_status(); !salvage.ok()) {
       return answer.Finish(absl::DataLossError(absl::StrCat(
@@ -275,9 +267,8 @@ MasterService::Reactor* MasterService::CountCopies(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::CheckRemoval(Context* context,
-                                                    const v1::CheckRemovalRequest* request,
-                                                    v1::CheckRemovalResponse* response) {
+Reactor* MasterService::CheckRemoval(Context* context, const v1::CheckRemovalRequest* request,
+                                     v1::CheckRemovalResponse* response) {
   return AsLeader(context, absl::OkStatus(), [this, request, response](UnaryAnswer answer) {
     const std::vector<std::string> ids = absl::StrSplit(request->server_id(), ',');
     leader().fsck.CheckRemoval(ids, [this, response, answer = std::move(answer)](
@@ -288,9 +279,8 @@ MasterService::Reactor* MasterService::CheckRemoval(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::MoveReplicas(Context* context,
-                                                    const v1::MoveReplicasRequest* request,
-                                                    v1::MoveReplicasResponse* response) {
+Reactor* MasterService::MoveReplicas(Context* context, const v1::MoveReplicasRequest* request,
+                                     v1::MoveReplicasResponse* response) {
   return AsLeader(context, Check(*request), [this, request, response](UnaryAnswer answer) mutable {
     // Behind a barrier, so that a leader that was deposed unknowingly denies no replica's
     // existence.
@@ -300,27 +290,24 @@ MasterService::Reactor* MasterService::MoveReplicas(Context* context,
   });
 }
 
-MasterService::Reactor* MasterService::CheckBalance(Context* context,
-                                                    const v1::CheckBalanceRequest*,
-                                                    v1::CheckBalanceResponse* response) {
+Reactor* MasterService::CheckBalance(Context* context, const v1::CheckBalanceRequest*,
+                                     v1::CheckBalanceResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, response] {
     *response = leader().report.Balance();
     return absl::OkStatus();
   });
 }
 
-MasterService::Reactor* MasterService::ListMigrations(Context* context,
-                                                      const v1::ListMigrationsRequest*,
-                                                      v1::ListMigrationsResponse* response) {
+Reactor* MasterService::ListMigrations(Context* context, const v1::ListMigrationsRequest*,
+                                       v1::ListMigrationsResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, response] {
     *response = leader().receiver.Report();
     return absl::OkStatus();
   });
 }
 
-MasterService::Reactor* MasterService::ListCopies(Context* context,
-                                                  const v1::ListCopiesRequest* request,
-                                                  v1::ListCopiesResponse* response) {
+Reactor* MasterService::ListCopies(Context* context, const v1::ListCopiesRequest* request,
+                                   v1::ListCopiesResponse* response) {
   const absl::Status checked = request->ended_max() <= kCopiesShownMax
                                    ? absl::OkStatus()
                                    : InvalidArgument("ended_max is at most 1000");

@@ -22,9 +22,8 @@ namespace ballast::master {
 
 // Versions, locks, bucket rules and usage.
 
-grpc::ServerUnaryReactor* MasterService::ListVersions(Context* context,
-                                                      const v1::ListVersionsRequest* request,
-                                                      v1::ListVersionsResponse* response) {
+Reactor* MasterService::ListVersions(Context* context, const v1::ListVersionsRequest* request,
+                                     v1::ListVersionsResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->prefix()));
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
@@ -46,18 +45,16 @@ grpc::ServerUnaryReactor* MasterService::ListVersions(Context* context,
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::GetUsage(Context* context,
-                                                  const v1::GetUsageRequest* request,
-                                                  v1::GetUsageResponse* response) {
+Reactor* MasterService::GetUsage(Context* context, const v1::GetUsageRequest* request,
+                                 v1::GetUsageResponse* response) {
   return ReadAsLeader(context, Check(*request), [this, request, response] {
     ReadUsage(machine_, *request, *response);
     return absl::OkStatus();
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::SetObjectLock(Context* context,
-                                                       const v1::SetObjectLockRequest* request,
-                                                       v1::SetObjectLockResponse* response) {
+Reactor* MasterService::SetObjectLock(Context* context, const v1::SetObjectLockRequest* request,
+                                      v1::SetObjectLockResponse* response) {
   return Mutate(
       context, Check(*request, machine_.shard_count()),
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
@@ -67,9 +64,8 @@ grpc::ServerUnaryReactor* MasterService::SetObjectLock(Context* context,
       });
 }
 
-grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
-                                                        const v1::SetBucketRulesRequest* request,
-                                                        v1::SetBucketRulesResponse* response) {
+Reactor* MasterService::SetBucketRules(Context* context, const v1::SetBucketRulesRequest* request,
+                                       v1::SetBucketRulesResponse* response) {
   const auto work = [this, request, response](UnaryAnswer answer) {
     mlog::Command command;
     if (request->rules().has_undo()) {
@@ -92,9 +88,8 @@ grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
 
 // Metadata updates and write epochs.
 
-grpc::ServerUnaryReactor* MasterService::UpdateMetadata(Context* context,
-                                                        const v1::UpdateMetadataRequest* request,
-                                                        v1::UpdateMetadataResponse* response) {
+Reactor* MasterService::UpdateMetadata(Context* context, const v1::UpdateMetadataRequest* request,
+                                       v1::UpdateMetadataResponse* response) {
   return MutateKey(context, *request, CheckMayChange(*context, request->key()),
                    [response](const mlog::Result& result) {
                      response->set_generation(result.generation());
@@ -103,9 +98,8 @@ grpc::ServerUnaryReactor* MasterService::UpdateMetadata(Context* context,
                    });
 }
 
-grpc::ServerUnaryReactor* MasterService::RaiseWriteEpoch(Context* context,
-                                                         const v1::RaiseWriteEpochRequest* request,
-                                                         v1::RaiseWriteEpochResponse* response) {
+Reactor* MasterService::RaiseWriteEpoch(Context* context, const v1::RaiseWriteEpochRequest* request,
+                                        v1::RaiseWriteEpochResponse* response) {
   return AsLeader(context, Check(*request), [this, request, response](UnaryAnswer answer) {
     std::vector<mlog::Command> commands;
     std::vector<uint32_t> shards;
@@ -133,9 +127,8 @@ grpc::ServerUnaryReactor* MasterService::RaiseWriteEpoch(Context* context,
 
 // Deleted entries, snapshots, and replication to other stores.
 
-grpc::ServerUnaryReactor* MasterService::ListDeleted(Context* context,
-                                                     const v1::ListDeletedRequest* request,
-                                                     v1::ListDeletedResponse* response) {
+Reactor* MasterService::ListDeleted(Context* context, const v1::ListDeletedRequest* request,
+                                    v1::ListDeletedResponse* response) {
   return AsLeader(context, Check(*request), [this, request, response](UnaryAnswer answer) {
     ScanBehindBarrier(std::move(answer), [this, request, response] {
       response->set_shards(ListedShards(machine_));
@@ -144,9 +137,8 @@ grpc::ServerUnaryReactor* MasterService::ListDeleted(Context* context,
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::RestoreDeleted(Context* context,
-                                                        const v1::RestoreDeletedRequest* request,
-                                                        v1::RestoreDeletedResponse* response) {
+Reactor* MasterService::RestoreDeleted(Context* context, const v1::RestoreDeletedRequest* request,
+                                       v1::RestoreDeletedResponse* response) {
   return MutateKey(context, *request, absl::OkStatus(), [response](const mlog::Result& result) {
     response->set_generation(result.generation());
     response->set_version_id(result.version_id());
@@ -154,9 +146,8 @@ grpc::ServerUnaryReactor* MasterService::RestoreDeleted(Context* context,
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::GetHistory(Context* context,
-                                                    const v1::GetHistoryRequest* request,
-                                                    v1::GetHistoryResponse* response) {
+Reactor* MasterService::GetHistory(Context* context, const v1::GetHistoryRequest* request,
+                                   v1::GetHistoryResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckSettingsKnown());
   return ReadAsLeader(context, checked, [this, request, response] {
@@ -167,9 +158,9 @@ grpc::ServerUnaryReactor* MasterService::GetHistory(Context* context,
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::GetReplicationBacklog(
-    Context* context, const v1::GetReplicationBacklogRequest* request,
-    v1::GetReplicationBacklogResponse* response) {
+Reactor* MasterService::GetReplicationBacklog(Context* context,
+                                              const v1::GetReplicationBacklogRequest* request,
+                                              v1::GetReplicationBacklogResponse* response) {
   return AsLeader(context, Check(*request), [this, request, response](UnaryAnswer answer) {
     const auto read = [this, request, response] {
       ReadReplicationBacklog(machine_, *request, *response);
@@ -192,9 +183,9 @@ grpc::ServerUnaryReactor* MasterService::GetReplicationBacklog(
 
 // Behind a barrier, because a deposed leader could return a deletion that a later write has cancelled, or
 // renew a reservation.
-grpc::ServerUnaryReactor* MasterService::FetchPendingKeys(
-    Context* context, const v1::FetchPendingKeysRequest* request,
-    v1::FetchPendingKeysResponse* response) {
+Reactor* MasterService::FetchPendingKeys(Context* context,
+                                         const v1::FetchPendingKeysRequest* request,
+                                         v1::FetchPendingKeysResponse* response) {
   const auto read = [this, request, response] {
     if (!request->only_key().empty()) {
       absl::Status serving = machine_.Serving(machine_.ShardOf(request->only_key())).status();
@@ -209,9 +200,9 @@ grpc::ServerUnaryReactor* MasterService::FetchPendingKeys(
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::AcknowledgePendingKeys(
-    Context* context, const v1::AcknowledgePendingKeysRequest* request,
-    v1::AcknowledgePendingKeysResponse* /*response*/) {
+Reactor* MasterService::AcknowledgePendingKeys(Context* context,
+                                               const v1::AcknowledgePendingKeysRequest* request,
+                                               v1::AcknowledgePendingKeysResponse* /*response*/) {
   return AsLeader(context, Check(*request), [this, request](UnaryAnswer answer) {
     const absl::Status applicable = CheckApplicable(machine_, *request);
     if (!applicable.ok()) return answer.Finish(applicable);
@@ -230,9 +221,8 @@ grpc::ServerUnaryReactor* MasterService::AcknowledgePendingKeys(
 // The queues of bucket notifications. Endpoints poll the two reads, so by default these skip the read
 // barrier: a stale response can only delay or repeat an event.
 
-grpc::ServerUnaryReactor* MasterService::GetEventBacklog(Context* context,
-                                                         const v1::GetEventBacklogRequest* request,
-                                                         v1::GetEventBacklogResponse* response) {
+Reactor* MasterService::GetEventBacklog(Context* context, const v1::GetEventBacklogRequest* request,
+                                        v1::GetEventBacklogResponse* response) {
   const auto read = [this, request, response] {
     ReadEventBacklog(machine_, *response, proposer_.event_limit_bytes(), proposer_.NowMs());
     if (request->exact()) response->set_shards(ListedShards(machine_));
@@ -242,9 +232,8 @@ grpc::ServerUnaryReactor* MasterService::GetEventBacklog(Context* context,
                           : AskLeader(context, absl::OkStatus(), read);
 }
 
-grpc::ServerUnaryReactor* MasterService::FetchEvents(Context* context,
-                                                     const v1::FetchEventsRequest* request,
-                                                     v1::FetchEventsResponse* response) {
+Reactor* MasterService::FetchEvents(Context* context, const v1::FetchEventsRequest* request,
+                                    v1::FetchEventsResponse* response) {
   if (request->has_watch()) {
     return AskLeader(context, absl::OkStatus(), [this, request, response] {
       return leader().change_feed.Fetch(*request, clock_.SteadyNow(), *response);
@@ -269,9 +258,9 @@ grpc::ServerUnaryReactor* MasterService::FetchEvents(Context* context,
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::AcknowledgeEvents(
-    Context* context, const v1::AcknowledgeEventsRequest* request,
-    v1::AcknowledgeEventsResponse* /*response*/) {
+Reactor* MasterService::AcknowledgeEvents(Context* context,
+                                          const v1::AcknowledgeEventsRequest* request,
+                                          v1::AcknowledgeEventsResponse* /*response*/) {
   return AsLeader(context, CheckAcknowledgement(*request), [this, request](UnaryAnswer answer) {
     ProposeAll(proposer_, PlanAcknowledgement(machine_, *request),
                [this, answer = std::move(answer)](const ProposedResults& results) mutable {
@@ -280,9 +269,8 @@ grpc::ServerUnaryReactor* MasterService::AcknowledgeEvents(
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::AddEvents(Context* context,
-                                                   const v1::AddEventsRequest* request,
-                                                   v1::AddEventsResponse* response) {
+Reactor* MasterService::AddEvents(Context* context, const v1::AddEventsRequest* request,
+                                  v1::AddEventsResponse* response) {
   return AsLeader(context, CheckAddition(*request), [this, request, response](UnaryAnswer answer) {
     EventAddition plan = PlanAddition(machine_, *request);
     ProposeAll(proposer_, std::move(plan.commands),

@@ -13,9 +13,8 @@ namespace ballast::master {
 
 // Mutations: small values, deletion, and the steps of a large write.
 
-grpc::ServerUnaryReactor* MasterService::PutInline(Context* context,
-                                                   const v1::PutInlineRequest* request,
-                                                   v1::PutInlineResponse* response) {
+Reactor* MasterService::PutInline(Context* context, const v1::PutInlineRequest* request,
+                                  v1::PutInlineResponse* response) {
   absl::Status checked = CheckSettingsKnown();
   if (checked.ok()) checked = Check(*request, machine_.shard_count(), settings());
   checked.Update(CheckMayChange(*context, request->key()));
@@ -28,9 +27,8 @@ grpc::ServerUnaryReactor* MasterService::PutInline(Context* context,
       });
 }
 
-grpc::ServerUnaryReactor* MasterService::DeleteObject(Context* context,
-                                                      const v1::DeleteObjectRequest* request,
-                                                      v1::DeleteObjectResponse* response) {
+Reactor* MasterService::DeleteObject(Context* context, const v1::DeleteObjectRequest* request,
+                                     v1::DeleteObjectResponse* response) {
   return MutateKey(context, *request, CheckMayDelete(*context, *request),
                    [response](const mlog::Result& result) {
                      FillDeleted(result, *response);
@@ -38,9 +36,8 @@ grpc::ServerUnaryReactor* MasterService::DeleteObject(Context* context,
                    });
 }
 
-grpc::ServerUnaryReactor* MasterService::BeginWrite(Context* context,
-                                                    const v1::BeginWriteRequest* request,
-                                                    v1::BeginWriteResponse* response) {
+Reactor* MasterService::BeginWrite(Context* context, const v1::BeginWriteRequest* request,
+                                   v1::BeginWriteResponse* response) {
   absl::Status checked = Check(*request, machine_.shard_count());
   checked.Update(CheckSettingsKnown());
   checked.Update(CheckMayChange(*context, request->key()));
@@ -84,9 +81,8 @@ grpc::ServerUnaryReactor* MasterService::BeginWrite(Context* context,
       });
 }
 
-grpc::ServerUnaryReactor* MasterService::AllocateChunks(Context* context,
-                                                        const v1::AllocateChunksRequest* request,
-                                                        v1::AllocateChunksResponse* response) {
+Reactor* MasterService::AllocateChunks(Context* context, const v1::AllocateChunksRequest* request,
+                                       v1::AllocateChunksResponse* response) {
   const ShardId shard = ShardOfId(request->draft_id());
   return AsLeader(context, Check(*request), [this, request, response, shard](UnaryAnswer answer) {
     mlog::Command command = ToCommand(shard, *request);
@@ -119,9 +115,8 @@ grpc::ServerUnaryReactor* MasterService::AllocateChunks(Context* context,
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::SealChunks(Context* context,
-                                                    const v1::SealChunksRequest* request,
-                                                    v1::SealChunksResponse*) {
+Reactor* MasterService::SealChunks(Context* context, const v1::SealChunksRequest* request,
+                                   v1::SealChunksResponse*) {
   absl::Status checked = Check(*request);
   if (request->has_binding()) checked.Update(CheckSettingsKnown());
   checked.Update(CheckMayChange(*context, request->binding().key()));
@@ -131,9 +126,8 @@ grpc::ServerUnaryReactor* MasterService::SealChunks(Context* context,
       [](const mlog::Result&) { return absl::OkStatus(); });
 }
 
-grpc::ServerUnaryReactor* MasterService::CommitObject(Context* context,
-                                                      const v1::CommitObjectRequest* request,
-                                                      v1::CommitObjectResponse* response) {
+Reactor* MasterService::CommitObject(Context* context, const v1::CommitObjectRequest* request,
+                                     v1::CommitObjectResponse* response) {
   return MutateKey(context, *request, CheckMayChange(*context, request->key()),
                    [response](const mlog::Result& result) {
                      FillCommitted(result, *response);
@@ -141,17 +135,15 @@ grpc::ServerUnaryReactor* MasterService::CommitObject(Context* context,
                    });
 }
 
-grpc::ServerUnaryReactor* MasterService::AbortWrite(Context* context,
-                                                    const v1::AbortWriteRequest* request,
-                                                    v1::AbortWriteResponse*) {
+Reactor* MasterService::AbortWrite(Context* context, const v1::AbortWriteRequest* request,
+                                   v1::AbortWriteResponse*) {
   return Mutate(
       context, Check(*request), [&] { return ToCommand(ShardOfId(request->draft_id()), *request); },
       [](const mlog::Result&) { return absl::OkStatus(); });
 }
 
-grpc::ServerUnaryReactor* MasterService::SetReplication(Context* context,
-                                                        const v1::SetReplicationRequest* request,
-                                                        v1::SetReplicationResponse*) {
+Reactor* MasterService::SetReplication(Context* context, const v1::SetReplicationRequest* request,
+                                       v1::SetReplicationResponse*) {
   absl::Status checked = Check(*request, machine_.shard_count());
   if (request->follow_default()) checked.Update(CheckSettingsKnown());
   checked.Update(CheckMayChange(*context, request->key()));
@@ -167,9 +159,8 @@ grpc::ServerUnaryReactor* MasterService::SetReplication(Context* context,
 
 // Objects that are written part by part.
 
-grpc::ServerUnaryReactor* MasterService::BeginUpload(Context* context,
-                                                     const v1::BeginUploadRequest* request,
-                                                     v1::BeginUploadResponse* response) {
+Reactor* MasterService::BeginUpload(Context* context, const v1::BeginUploadRequest* request,
+                                    v1::BeginUploadResponse* response) {
   absl::Status checked = Check(*request, machine_.shard_count());
   checked.Update(CheckSettingsKnown());
   checked.Update(CheckMayChange(*context, request->key()));
@@ -186,18 +177,16 @@ grpc::ServerUnaryReactor* MasterService::BeginUpload(Context* context,
       });
 }
 
-grpc::ServerUnaryReactor* MasterService::FinishPart(Context* context,
-                                                    const v1::FinishPartRequest* request,
-                                                    v1::FinishPartResponse*) {
+Reactor* MasterService::FinishPart(Context* context, const v1::FinishPartRequest* request,
+                                   v1::FinishPartResponse*) {
   return Mutate(
       context, Check(*request),
       [&] { return ToCommand(ShardOfId(request->draft_id()), *request, ContextNow()); },
       [](const mlog::Result&) { return absl::OkStatus(); });
 }
 
-grpc::ServerUnaryReactor* MasterService::ListParts(Context* context,
-                                                   const v1::ListPartsRequest* request,
-                                                   v1::ListPartsResponse* response) {
+Reactor* MasterService::ListParts(Context* context, const v1::ListPartsRequest* request,
+                                  v1::ListPartsResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
   return ReadAsLeader(context, checked, [this, request, response] {
@@ -205,9 +194,8 @@ grpc::ServerUnaryReactor* MasterService::ListParts(Context* context,
   });
 }
 
-grpc::ServerUnaryReactor* MasterService::ListUploads(Context* context,
-                                                     const v1::ListUploadsRequest* request,
-                                                     v1::ListUploadsResponse* response) {
+Reactor* MasterService::ListUploads(Context* context, const v1::ListUploadsRequest* request,
+                                    v1::ListUploadsResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->prefix()));
   return ReadAsLeader(context, checked, [this, request, response] {
