@@ -9,7 +9,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "absl/synchronization/notification.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -148,21 +147,227 @@ absl::StatusOr<std::string> Format(FileSystem& fs, const Options& options) {
 
 struct Server::State {
   State(std::unique_ptr<ServerIdentity> identity, const Options& options,
-        std::function<void(const absl::Status&)> on_failure);
-  ~State();
-  void StartControl(FileSystem& fs, const Options& options, FenceTable fences);
-  void JoinNeighbors();
-  void ExportMetrics(const std::string& disk);
-  void Register();
-  void Relocate(const std::string& address, const std::string& zone);
-  void Scan();
-  void SaveIndex();
-  void ReportMedia();
-  void CheckStallLater();
-  void Drain();
-  void Fail(const absl::Status& status);
-  // Runs the task on the heartbeats' executor and waits for it.
-  void OnControl(Task task);
+        std::function<void(const absl::Status&)> on_failure)
+      : identity_(std::move(identity)),
+        on_failure_(std::move(on_failure)),
+        disk_hangs_(options.disk_hangs),
+        control_(MakeThreadExecutor("heartbeat")),
+        gate_(std::make_shared<PostGate>(*control_)),
+        pacer_(MakeThreadExecutor("pacer")),
+        pacer_gate_(std::make_shared<PostGate>(*pacer_)),
+        traffic_(std::make_unique<TrafficControl>(*pacer_, RealClock())),
+        scan_helpers_(options.disk_threads),
+        disk_(std::make_unique<ThreadPool>("disk", static_cast<int>(options.disk_threads))),
+        registrar_(MakeThreadExecutor("registrar")),
+        scan_(MakeThreadExecutor("scan")) {}
+
+  ~State() {
+    disk_metrics_.reset();
+    scrub_metrics_.reset();
+    neighbors_->Remove(identity_->server_id());
+    Drain();
+    local_service_.reset();
+    StopExecutor(scan_);
+    copier_->Cancel();
+    if (port_ != nullptr) {
+      port_->Shutdown(kShutdownGrace);
+    }
+    service_->WaitIdle();
+    StopExecutor(registrar_);
+    relocated_service_.reset();
+    copier_->WaitIdle();
+    if (heartbeater_ != nullptr) {
+      // Ends the streams; whatever they and the pool still say falls on closed ears.
+      gate_->Close();
+      StopExecutor(control_);
+      heartbeater_.reset();
+      streams_.reset();
+    }
+    pacer_gate_->Close();
+    StopExecutor(pacer_);  // nobody waits at a gate any more
+    StopExecutor(disk_);
+  }
+
+  void StartControl(FileSystem& fs, const Options& options, FenceTable fences) {
+    registration_.set_server_id(identity_->server_id());
+    registration_.set_address(options.advertise.empty() ? port_->address() : options.advertise);
+    registration_.set_zone(options.zone);
+    registration_.set_name(options.name);
+    unreported_media_ = MediaOfDirectory(fs, options.folder);
+    shardctl_ = std::make_unique<ShardctlClient>(ClientOptions(options, identity_->cluster_id()));
+    streams_ = std::make_unique<GrpcMasterStreams>(identity_->cluster_id());
+    HeartbeaterOptions heartbeat;
+    heartbeat.zone = options.zone;
+    heartbeat.address = registration_.address();
+    heartbeat.incarnation = MakeSeed();
+    heartbeat.device_id = DeviceIdOfDirectory(fs, options.folder);
+    Heartbeater::Callbacks callbacks;
+    callbacks.register_server = [this] { registrar_->Post([this] { Register(); }); };
+    callbacks.on_fatal = [this](const absl::Status& status) { Fail(status); };
+    callbacks.on_settings = [this](const v1::Settings& settings) {
+      traffic_->SetLimits(settings);
+      if (!settings.protections().empty()) stripes_->Enable();
+      pacer_->Post(
+          [this, days = settings.scrub_days() == 0 ? kScrubDaysDefault : settings.scrub_days()] {
+            scrubber_->SetPeriod(absl::Hours(24) * days);
+          });
+    };
+    const PostBlocking post_blocking = [this](Task task) { disk_->Post(std::move(task)); };
+    ScrubberOptions scrub;
+    scrub.note_file = JoinPath(FolderOf(options), "scrub");
+    scrubber_ =
+        std::make_unique<Scrubber>(std::move(scrub), *pacer_, RealClock(), pacer_gate_, *store_,
+                                   post_blocking, [this] { return traffic_->foreground_factor(); });
+    pacer_->Post([this] { scrubber_->Start(); });
+    compactor_ =
+        std::make_unique<Compactor>(*pacer_, RealClock(), pacer_gate_, *store_, post_blocking,
+                                    [this] { return traffic_->foreground_factor(); });
+    pacer_->Post([this] { compactor_->Start(); });
+    traffic_->StartBackOff([this] { return scrubber_->read_bytes(); });
+    heartbeater_ = std::make_unique<Heartbeater>(
+        std::move(heartbeat), *control_, RealClock(), gate_, *store_, *identity_, std::move(fences),
+        post_blocking, *copier_, *traffic_, *streams_, std::move(callbacks));
+    control_->Post([this] { heartbeater_->Start(); });
+    control_->Post([this] { beats_ = true; });
+    ShardctlWatcherOptions watch;
+    watch.addresses = options.shardctl;
+    watch.cluster_id = identity_->cluster_id();
+    ShardctlWatcher::Events events;
+    events.on_configuration = [this](const ShardConfig& config) {
+      heartbeater_->OnConfiguration(config);
+    };
+    events.on_registry = [this](const v1::Registry& registry) {
+      heartbeater_->OnRegistry(registry);
+    };
+    watcher_ = std::make_unique<ShardctlWatcher>(*control_, std::move(watch), std::move(events));
+  }
+
+  void JoinNeighbors() {
+    neighbors_->Add(identity_->server_id(),
+                    {store_.get(), [this](Task task) { disk_->Post(std::move(task)); },
+                     [this](v1::TrafficClass traffic) { return traffic_->SendGate(traffic); }});
+  }
+
+  void ExportMetrics(const std::string& disk) {
+    disk_metrics_.emplace("disk", *control_, [this, disk](metrics::Samples& samples) {
+      CollectDiskMetrics(disk, *store_, *heartbeater_, samples);
+    });
+    scrub_metrics_.emplace("scrub", *pacer_, [this, disk](metrics::Samples& samples) {
+      CollectScrubMetrics(disk, *scrubber_, samples);
+    });
+  }
+
+  // On the registrar's thread, until it succeeds or the server stops.
+  void Register() {
+    registration_.set_boot_epoch(identity_->boot_epoch());
+    const absl::StatusOr<v1::RegisterChunkServerResponse> registered =
+        shardctl_->RegisterChunkServer(registration_);
+    if (registered.ok()) {
+      LogInfo("chunkserver.registered",
+              {{"server_index", registered->server_index()}, {"address", registration_.address()}});
+      gate_->Post([this, now = registration_, relocated = std::exchange(relocating_, false)] {
+        if (relocated) heartbeater_->OnRelocated(now.address(), now.zone());
+        heartbeater_->OnRegistered();
+      });
+      return ReportMedia();
+    }
+    if (stopping_) {
+      return;
+    }
+    // The trust agent obtains a certificate, or ends the process.
+    const bool lacks_certificate =
+        absl::IsUnauthenticated(registered.status()) && !IsRevokedError(registered.status());
+    if (IsDefinite(registered.status()) && !IsRetryable(registered.status()) &&
+        !lacks_certificate) {
+      Fail(registered.status());
+      return;
+    }
+    LogWarning("chunkserver.not_registered",
+               {{"error", std::string(registered.status().message())}});
+    registrar_->RunAfter(kRegisterPause, [this] { Register(); });
+  }
+
+  // One boot epoch has one address and zone, so the change takes a new one.
+  void Relocate(const std::string& address, const std::string& zone) {
+    if (stopping_ || (address == registration_.address() && zone == registration_.zone())) {
+      return;
+    }
+    if (const absl::Status raised = identity_->RaiseBootEpoch(identity_->boot_epoch());
+        !raised.ok()) {
+      Fail(raised);
+      return;
+    }
+    if (address != registration_.address()) {
+      relocated_service_ = std::make_unique<LocalService>(directory_, data_options_, address);
+    }
+    registration_.set_address(address);
+    registration_.set_zone(zone);
+    relocating_ = true;
+    Register();
+  }
+
+  void Scan() {
+    const auto is_late = [end = RealClock().SteadyNow() + kScanAtStartMax] {
+      return RealClock().SteadyNow() >= end;
+    };
+    const absl::StatusOr<RecoveryReport> report =
+        RecoverFromIndex(*store_, &stopping_, is_late, scan_helpers_,
+                         [this](Task task) { disk_->Post(std::move(task)); });
+    if (!report.ok() && !stopping_) {
+      Fail(report.status());
+    }
+    scan_->RunAfter(kIndexInterval, [this] { SaveIndex(); });
+  }
+
+  void SaveIndex() {
+    // Single writes would wait for the index's seeks, and leave a start little to read.
+    const bool defer =
+        store_->AdjustPreallocation() && absl::ToUnixSeconds(RealClock().WallNow()) % 4 != 0;
+    const absl::Status saved = defer ? absl::OkStatus() : store_->stored_index().Save();
+    if (!saved.ok()) LogWarning("chunk_store.index_not_saved", {{"error", saved.message()}});
+    // A write waits for the slowest of its disks, so they all sync their indexes at the same moment.
+    const absl::Duration late = (RealClock().WallNow() - absl::UnixEpoch()) % kIndexInterval;
+    scan_->RunAfter(saved.ok() ? kIndexInterval - late : absl::Minutes(1), [this] { SaveIndex(); });
+  }
+
+  // Controllers refuse it until an upgrade has ended, so it is no part of the registration.
+  void ReportMedia() {
+    if (unreported_media_.empty() || stopping_) return;
+    v1::SetServerLabelRequest request;
+    request.set_server_id(identity_->server_id());
+    request.set_media(unreported_media_);
+    if (shardctl_->Call<v1::SetServerLabelResponse>(request, absl::Seconds(1)).ok()) {
+      return unreported_media_.clear();
+    }
+    if (!stopping_) registrar_->RunAfter(absl::Seconds(30), [this] { ReportMedia(); });
+  }
+
+  // Masters are not told: callers that have no other server to turn to must be able to wait.
+  void CheckStallLater() {
+    pacer_->RunUrgentAfter(StallMonitor::kTick * PatienceFactor(), [this] {
+      const StallMonitor::State state = stalls_->Tick(RealClock().SteadyNow());
+      const bool stalled = state == StallMonitor::State::kStalled ||
+                           (state == StallMonitor::State::kBusy && disk_hangs_ && disk_hangs_());
+      if (std::exchange(stalled_, stalled) != stalled) port_->SetDiskResponds(!stalled);
+      if (state != StallMonitor::State::kIdle) CheckStallLater();
+    });
+  }
+
+  void Drain() {
+    if (stopping_.exchange(true)) return;
+    service_->Drain();
+    if (heartbeater_ != nullptr) {
+      watcher_.reset();
+      RunAndWait(*control_, [this] { heartbeater_->SayStopping(); });
+      shardctl_->Shutdown();
+    }
+  }
+
+  void Fail(const absl::Status& status) {
+    if (!failed_.exchange(true)) {
+      on_failure_(status);
+    }
+  }
 
   const std::unique_ptr<ServerIdentity> identity_;
   const std::function<void(const absl::Status&)> on_failure_;
@@ -298,182 +503,6 @@ void Server::Relocate(const std::string& address, const std::string& zone) {
   state_->registrar_->Post([raw = state_.get(), address, zone] { raw->Relocate(address, zone); });
 }
 
-Server::State::State(std::unique_ptr<ServerIdentity> identity, const Options& options,
-                     std::function<void(const absl::Status&)> on_failure)
-    : identity_(std::move(identity)),
-      on_failure_(std::move(on_failure)),
-      disk_hangs_(options.disk_hangs),
-      control_(MakeThreadExecutor("heartbeat")),
-      gate_(std::make_shared<PostGate>(*control_)),
-      pacer_(MakeThreadExecutor("pacer")),
-      pacer_gate_(std::make_shared<PostGate>(*pacer_)),
-      traffic_(std::make_unique<TrafficControl>(*pacer_, RealClock())),
-      scan_helpers_(options.disk_threads),
-      disk_(std::make_unique<ThreadPool>("disk", static_cast<int>(options.disk_threads))),
-      registrar_(MakeThreadExecutor("registrar")),
-      scan_(MakeThreadExecutor("scan")) {}
-
-void Server::State::StartControl(FileSystem& fs, const Options& options, FenceTable fences) {
-  registration_.set_server_id(identity_->server_id());
-  registration_.set_address(options.advertise.empty() ? port_->address() : options.advertise);
-  registration_.set_zone(options.zone);
-  registration_.set_name(options.name);
-  unreported_media_ = MediaOfDirectory(fs, options.folder);
-  shardctl_ = std::make_unique<ShardctlClient>(ClientOptions(options, identity_->cluster_id()));
-  streams_ = std::make_unique<GrpcMasterStreams>(identity_->cluster_id());
-  HeartbeaterOptions heartbeat;
-  heartbeat.zone = options.zone;
-  heartbeat.address = registration_.address();
-  heartbeat.incarnation = MakeSeed();
-  heartbeat.device_id = DeviceIdOfDirectory(fs, options.folder);
-  Heartbeater::Callbacks callbacks;
-  callbacks.register_server = [this] { registrar_->Post([this] { Register(); }); };
-  callbacks.on_fatal = [this](const absl::Status& status) { Fail(status); };
-  callbacks.on_settings = [this](const v1::Settings& settings) {
-    traffic_->SetLimits(settings);
-    if (!settings.protections().empty()) stripes_->Enable();
-    pacer_->Post(
-        [this, days = settings.scrub_days() == 0 ? kScrubDaysDefault : settings.scrub_days()] {
-          scrubber_->SetPeriod(absl::Hours(24) * days);
-        });
-  };
-  const PostBlocking post_blocking = [this](Task task) { disk_->Post(std::move(task)); };
-  ScrubberOptions scrub;
-  scrub.note_file = JoinPath(FolderOf(options), "scrub");
-  scrubber_ =
-      std::make_unique<Scrubber>(std::move(scrub), *pacer_, RealClock(), pacer_gate_, *store_,
-                                 post_blocking, [this] { return traffic_->foreground_factor(); });
-  pacer_->Post([this] { scrubber_->Start(); });
-  compactor_ =
-      std::make_unique<Compactor>(*pacer_, RealClock(), pacer_gate_, *store_, post_blocking,
-                                  [this] { return traffic_->foreground_factor(); });
-  pacer_->Post([this] { compactor_->Start(); });
-  traffic_->StartBackOff([this] { return scrubber_->read_bytes(); });
-  heartbeater_ = std::make_unique<Heartbeater>(
-      std::move(heartbeat), *control_, RealClock(), gate_, *store_, *identity_, std::move(fences),
-      post_blocking, *copier_, *traffic_, *streams_, std::move(callbacks));
-  control_->Post([this] { heartbeater_->Start(); });
-  control_->Post([this] { beats_ = true; });
-  ShardctlWatcherOptions watch;
-  watch.addresses = options.shardctl;
-  watch.cluster_id = identity_->cluster_id();
-  ShardctlWatcher::Events events;
-  events.on_configuration = [this](const ShardConfig& config) {
-    heartbeater_->OnConfiguration(config);
-  };
-  events.on_registry = [this](const v1::Registry& registry) { heartbeater_->OnRegistry(registry); };
-  watcher_ = std::make_unique<ShardctlWatcher>(*control_, std::move(watch), std::move(events));
-}
-
-void Server::State::JoinNeighbors() {
-  neighbors_->Add(identity_->server_id(),
-                  {store_.get(), [this](Task task) { disk_->Post(std::move(task)); },
-                   [this](v1::TrafficClass traffic) { return traffic_->SendGate(traffic); }});
-}
-
-void Server::State::ExportMetrics(const std::string& disk) {
-  disk_metrics_.emplace("disk", *control_, [this, disk](metrics::Samples& samples) {
-    CollectDiskMetrics(disk, *store_, *heartbeater_, samples);
-  });
-  scrub_metrics_.emplace("scrub", *pacer_, [this, disk](metrics::Samples& samples) {
-    CollectScrubMetrics(disk, *scrubber_, samples);
-  });
-}
-
-// On the registrar's thread, until it succeeds or the server stops.
-void Server::State::Register() {
-  registration_.set_boot_epoch(identity_->boot_epoch());
-  const absl::StatusOr<v1::RegisterChunkServerResponse> registered =
-      shardctl_->RegisterChunkServer(registration_);
-  if (registered.ok()) {
-    LogInfo("chunkserver.registered",
-            {{"server_index", registered->server_index()}, {"address", registration_.address()}});
-    gate_->Post([this, now = registration_, relocated = std::exchange(relocating_, false)] {
-      if (relocated) heartbeater_->OnRelocated(now.address(), now.zone());
-      heartbeater_->OnRegistered();
-    });
-    return ReportMedia();
-  }
-  if (stopping_) {
-    return;
-  }
-  // The trust agent obtains a certificate, or ends the process.
-  const bool lacks_certificate =
-      absl::IsUnauthenticated(registered.status()) && !IsRevokedError(registered.status());
-  if (IsDefinite(registered.status()) && !IsRetryable(registered.status()) && !lacks_certificate) {
-    Fail(registered.status());
-    return;
-  }
-  LogWarning("chunkserver.not_registered", {{"error", std::string(registered.status().message())}});
-  registrar_->RunAfter(kRegisterPause, [this] { Register(); });
-}
-
-// Controllers refuse it until an upgrade has ended, so it is no part of the registration.
-void Server::State::ReportMedia() {
-  if (unreported_media_.empty() || stopping_) return;
-  v1::SetServerLabelRequest request;
-  request.set_server_id(identity_->server_id());
-  request.set_media(unreported_media_);
-  if (shardctl_->Call<v1::SetServerLabelResponse>(request, absl::Seconds(1)).ok()) {
-    return unreported_media_.clear();
-  }
-  if (!stopping_) registrar_->RunAfter(absl::Seconds(30), [this] { ReportMedia(); });
-}
-
-// One boot epoch has one address and zone, so the change takes a new one.
-void Server::State::Relocate(const std::string& address, const std::string& zone) {
-  if (stopping_ || (address == registration_.address() && zone == registration_.zone())) {
-    return;
-  }
-  if (const absl::Status raised = identity_->RaiseBootEpoch(identity_->boot_epoch());
-      !raised.ok()) {
-    Fail(raised);
-    return;
-  }
-  if (address != registration_.address()) {
-    relocated_service_ = std::make_unique<LocalService>(directory_, data_options_, address);
-  }
-  registration_.set_address(address);
-  registration_.set_zone(zone);
-  relocating_ = true;
-  Register();
-}
-
-void Server::State::Scan() {
-  const auto is_late = [end = RealClock().SteadyNow() + kScanAtStartMax] {
-    return RealClock().SteadyNow() >= end;
-  };
-  const absl::StatusOr<RecoveryReport> report =
-      RecoverFromIndex(*store_, &stopping_, is_late, scan_helpers_,
-                       [this](Task task) { disk_->Post(std::move(task)); });
-  if (!report.ok() && !stopping_) {
-    Fail(report.status());
-  }
-  scan_->RunAfter(kIndexInterval, [this] { SaveIndex(); });
-}
-
-void Server::State::SaveIndex() {
-  // Single writes would wait for the index's seeks, and leave a start little to read.
-  const bool defer =
-      store_->AdjustPreallocation() && absl::ToUnixSeconds(RealClock().WallNow()) % 4 != 0;
-  const absl::Status saved = defer ? absl::OkStatus() : store_->stored_index().Save();
-  if (!saved.ok()) LogWarning("chunk_store.index_not_saved", {{"error", saved.message()}});
-  // A write waits for the slowest of its disks, so they all sync their indexes at the same moment.
-  const absl::Duration late = (RealClock().WallNow() - absl::UnixEpoch()) % kIndexInterval;
-  scan_->RunAfter(saved.ok() ? kIndexInterval - late : absl::Minutes(1), [this] { SaveIndex(); });
-}
-
-// Masters are not told: callers that have no other server to turn to must be able to wait.
-void Server::State::CheckStallLater() {
-  pacer_->RunUrgentAfter(StallMonitor::kTick * PatienceFactor(), [this] {
-    const StallMonitor::State state = stalls_->Tick(RealClock().SteadyNow());
-    const bool stalled = state == StallMonitor::State::kStalled ||
-                         (state == StallMonitor::State::kBusy && disk_hangs_ && disk_hangs_());
-    if (std::exchange(stalled_, stalled) != stalled) port_->SetDiskResponds(!stalled);
-    if (state != StallMonitor::State::kIdle) CheckStallLater();
-  });
-}
-
 std::optional<LocalChunk> Server::FindOpen(const std::string& server_id, ChunkHandle handle) {
   return server_id == identity().server_id() ? state_->local_service_->FindOpen(server_id, handle)
                                              : std::nullopt;
@@ -501,58 +530,6 @@ bool Server::LinkOwn(const v1::LinkChunksRequest& request, v1::LinkChunksRespons
                      const WriteDone& done) {
   return request.server_id() == identity().server_id() &&
          state_->service_->LinkOwn(request, response, done);
-}
-
-void Server::State::Fail(const absl::Status& status) {
-  if (!failed_.exchange(true)) {
-    on_failure_(status);
-  }
-}
-
-void Server::State::Drain() {
-  if (stopping_.exchange(true)) return;
-  service_->Drain();
-  if (heartbeater_ != nullptr) {
-    watcher_.reset();
-    OnControl([this] { heartbeater_->SayStopping(); });
-    shardctl_->Shutdown();
-  }
-}
-
-Server::State::~State() {
-  disk_metrics_.reset();
-  scrub_metrics_.reset();
-  neighbors_->Remove(identity_->server_id());
-  Drain();
-  local_service_.reset();
-  StopExecutor(scan_);
-  copier_->Cancel();
-  if (port_ != nullptr) {
-    port_->Shutdown(kShutdownGrace);
-  }
-  service_->WaitIdle();
-  StopExecutor(registrar_);
-  relocated_service_.reset();
-  copier_->WaitIdle();
-  if (heartbeater_ != nullptr) {
-    // Ends the streams; whatever they and the pool still say falls on closed ears.
-    gate_->Close();
-    StopExecutor(control_);
-    heartbeater_.reset();
-    streams_.reset();
-  }
-  pacer_gate_->Close();
-  StopExecutor(pacer_);  // nobody waits at a gate any more
-  StopExecutor(disk_);
-}
-
-void Server::State::OnControl(Task task) {
-  absl::Notification done;
-  control_->Post([&] {
-    task();
-    done.Notify();
-  });
-  done.WaitForNotification();
 }
 
 }  // namespace ballast::chunkserver

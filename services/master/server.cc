@@ -116,20 +116,213 @@ absl::Status Recover(FileSystem& fs, const Options& options) {
 }
 
 struct Server::State {
-  State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder);
-  ~State();
+  State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder)
+      : fs_(fs),
+        registry_path_(JoinPath(options.folder, "registry")),
+        folder_(std::move(folder)),
+        executor_(MakeThreadExecutor(kService)),
+        disk_(MakeThreadExecutor("master-disk")),
+        snapshots_(MakeThreadExecutor("master-images")),
+        readers_(std::make_unique<ThreadPool>("master-read",
+                                              std::min(kReadThreads, 4 * ProcessCpuCount()))),
+        machine_(identity().group, identity().shard_count,
+                 DatabaseOpener(CacheBytesOf(options), RunOfDatabaseKey)),
+        peers_(
+            std::make_unique<GrpcShardPeers>(*executor_, identity().cluster_id, options.shardctl)),
+        member_(*executor_, RealClock(), machine_,
+                {.cluster_id = identity().cluster_id,
+                 .seed = MakeSeed(),
+                 .repair = {},
+                 .peers = peers_.get(),
+                 .read_pool = read_pool_,
+                 .read_wall = ReadWallClock}),
+        master_service_(member_, member_, RealClock(),
+                        {identity().cluster_id,
+                         identity().node,
+                         {},
+                         DeviceIdOfDirectory(fs, options.folder),
+                         options.node_storage,
+                         read_pool_,
+                         [this](const absl::Status& status) { return OnDamage(status); }}),
+        heartbeat_service_(MakeHeartbeatService(member_, identity().cluster_id)),
+        migration_service_(
+            MakeMigrationService(member_, {"the master", identity().cluster_id, {}})),
+        backup_(*executor_, identity(), machine_, read_pool_),
+        membership_(*executor_, identity()),
+        publisher_(identity().cluster_id, options.shardctl),
+        transport_(
+            std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {}
+
+  ~State() {
+    metrics_.reset();
+    watcher_.reset();
+    if (log_ != nullptr) {
+      HandOver(*executor_, *log_, kHandOverPatience);
+    }
+    RunAndWait(*executor_, [this] {
+      member_.Attach(nullptr);
+      backup_.Attach(nullptr);
+      membership_.Attach(nullptr);
+      log_.reset();
+    });
+    peers_.reset();
+    if (port_ != nullptr) {
+      port_->Shutdown(kShutdownGrace);
+    }
+    transport_.reset();
+    readers_.reset();
+    StopExecutor(disk_);
+    StopExecutor(snapshots_);
+    StopExecutor(executor_);
+  }
 
   const MemberIdentity& identity() const { return folder_->identity(); }
-  absl::Status OpenLog(const Options& options, std::function<void(const absl::Status&)> on_failure);
-  void EnableSalvage(const Options& options);
+
+  absl::Status OpenLog(const Options& own, std::function<void(const absl::Status&)> on_failure) {
+    RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());
+    SetElectionTimeout(options, own.election_timeout);
+    options.advertise = own.advertise;
+    options.on_failure = std::move(on_failure);
+    // A start replays at most about this much, and the log keeps as much in memory.
+    options.snapshot_log_bytes = ProcessMemoryBudget().log_bytes / 2;
+    options.repair_table = own.repair_table;
+    options.has_room_at = HasRoomAt;
+    options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
+    ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
+                                         *snapshots_, fs_, *transport_, machine_));
+    RunAndWait(*executor_, [this] {
+      if (const uint64_t objects = machine_.imported_objects(); objects > 0) {
+        LogMigrationFinished(MigrationId::kObjectsIntoDatabase, absl::StrCat(objects, " objects"));
+      }
+      member_.Attach(log_.get());
+      backup_.Attach(log_.get());
+      log_->SetRoleObserver([this](const ReplicatedLog::State& state) {
+        member_.OnRole(state, log_->membership()->AddressOf(state.leader.value_or(NodeId())));
+      });
+      membership_.Attach(log_.get(), [this](const v1::GetMembersResponse& members) {
+        member_.SetLeaderAddress(members.leader_address());
+        publisher_.OnMembers(members);
+      });
+      replay_end_ = log_->state().last;
+      Sweep();
+    });
+    if (own.exports_metrics) {
+      metrics_.emplace(kService, *executor_,
+                       [this](metrics::Samples& out) { CollectMetrics(out); });
+    }
+    return absl::OkStatus();
+  }
+
+  void EnableSalvage(const Options& options) {
+    scrub_failed_ = options.scrub_failed;
+    MasterMachine::SalvageHooks hooks;
+    hooks.unix_ms = [] { return static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())); };
+    hooks.on_end = [this, on_salvaged = options.on_salvaged](const absl::Status& status) {
+      if (!status.ok()) {
+        LogError("master.database_not_rebuilt", {{"error", status.message()}});
+        return;
+      }
+      if (on_salvaged) on_salvaged();
+      if (machine_.IsSalvaged()) {
+        LogError("master.database_rebuilt", {{"lost_objects", machine_.FindLostObjects().count}});
+      }
+    };
+    hooks.on_history_lost = [](ShardId shard) {
+      LogError("master.history_lost", {{"shard", shard.value()}});
+    };
+    machine_.EnableSalvage(std::move(hooks));
+  }
+
   // From the folder; without a readable file shardctl must be heard first.
-  void RecallRegistry();
-  void OnRegistry(const v1::Registry& registry);
-  void Follow(const Options& options);
+  void RecallRegistry() {
+    const absl::StatusOr<v1::Registry> registry = ReadRegistryFile(fs_, registry_path_);
+    if (registry.ok()) {
+      RunAndWait(*executor_, [&] {
+        member_.RecallRegistry(*registry);
+        master_service_.SetSettings(registry->settings());
+      });
+    } else if (!absl::IsNotFound(registry.status())) {
+      LogWarning("master.registry_not_read", {{"error", std::string(registry.status().message())}});
+    }
+  }
+
+  void OnRegistry(const v1::Registry& registry) {
+    master_service_.SetSettings(registry.settings());
+    member_.OnRegistry(registry);
+    registry_version_ = registry.version();
+    disk_->Post([this, registry] {
+      if (registry.version() != registry_version_) {
+        return;  // a newer one comes behind
+      }
+      if (const absl::Status status = WriteRegistryFile(fs_, registry_path_, registry);
+          !status.ok()) {
+        LogWarning("master.registry_not_kept", {{"error", std::string(status.message())}});
+      }
+    });
+  }
+
+  void Follow(const Options& options) {
+    ShardctlWatcherOptions watch;
+    watch.addresses = options.shardctl;
+    watch.cluster_id = identity().cluster_id;
+    watch.group = identity().group;
+    // The present one is told once more: the log has the owners of shards, not where groups are.
+    RunAndWait(*executor_, [&] {
+      watch.after = ConfigVersion(std::max<uint64_t>(machine_.config_version().value(), 1) - 1);
+    });
+    ShardctlWatcher::Events events;
+    events.on_configuration = [this](const ShardConfig& configuration) {
+      peers_->SetGroups(configuration);
+      member_.OnConfiguration(configuration);
+      publisher_.OnConfiguration();
+    };
+    events.on_registry = [this](const v1::Registry& registry) { OnRegistry(registry); };
+    watcher_ = std::make_unique<ShardctlWatcher>(*executor_, std::move(watch), std::move(events));
+  }
+
   // These run on the executor.
-  void CollectMetrics(metrics::Samples& samples);
-  void Sweep();
-  bool OnDamage(const absl::Status& status);
+  void CollectMetrics(metrics::Samples& samples) {
+    metrics::CollectLogMetrics(*log_, identity(), samples);
+    if (member_.leader() != nullptr) CollectLeaderMetrics(*member_.leader(), samples);
+  }
+
+  void Sweep() {
+    if (log_ != nullptr) {
+      const bool failed = scrub_failed_ && scrub_failed_();
+      if (!std::exchange(scrub_had_failed_, failed) && failed) machine_.SuspectDamage();
+      // The replay reads a block for each record that it removes, and none of them is needed again.
+      const ReplicatedLog::State state = log_->state();
+      machine_.LimitCache(state.applied < std::min(replay_end_, state.last));
+      const auto sweep = [this] {
+        if (log_ == nullptr) return;
+        executor_->RunAfter(machine_.Sweep() ? kSweepPause : kSweepCheck, [this] { Sweep(); });
+      };
+      store::BlockingRead read = machine_.PlanSweep();
+      read ? RunBlockingRead(read_pool_, *executor_, std::move(read), sweep) : sweep();
+    }
+  }
+
+  // Another member probably has the block intact. If all are damaged, each tries once in a while.
+  bool OnDamage(const absl::Status& status) {
+    LogError("master.database_damaged", {{"error", status.message()}});
+    if (log_ == nullptr) return false;
+    if (log_->membership()->VoterCount() == 1) {
+      machine_.Sweep();  // rebuilds the database
+      return false;
+    }
+    const SteadyTime now = RealClock().SteadyNow();
+    if (!handed_over_.has_value() || now - *handed_over_ > kHandOverInterval) handed_over_ = now;
+    if (now - *handed_over_ > kHandOverTime) return false;
+    // In a circle, so that two damaged members do not pass it back and forth; past one that is down.
+    std::vector<NodeId> voters;
+    for (const auto& [id, member] : log_->membership()->members) {
+      if (id != identity().node && member.role == Membership::Role::kVoter) voters.push_back(id);
+    }
+    const auto next = std::upper_bound(voters.begin(), voters.end(), identity().node);
+    const int64_t skipped = (now - *handed_over_) / kHeirTimeout;
+    log_->TransferLeadership(voters[(next - voters.begin() + skipped) % std::ssize(voters)]);
+    return true;
+  }
 
   FileSystem& fs_;
   const std::string registry_path_;
@@ -159,40 +352,6 @@ struct Server::State {
   std::atomic<uint64_t> registry_version_{0};  // latest heard of shardctl
   std::optional<metrics::Source> metrics_;
 };
-
-Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder)
-    : fs_(fs),
-      registry_path_(JoinPath(options.folder, "registry")),
-      folder_(std::move(folder)),
-      executor_(MakeThreadExecutor(kService)),
-      disk_(MakeThreadExecutor("master-disk")),
-      snapshots_(MakeThreadExecutor("master-images")),
-      readers_(std::make_unique<ThreadPool>("master-read",
-                                            std::min(kReadThreads, 4 * ProcessCpuCount()))),
-      machine_(identity().group, identity().shard_count,
-               DatabaseOpener(CacheBytesOf(options), RunOfDatabaseKey)),
-      peers_(std::make_unique<GrpcShardPeers>(*executor_, identity().cluster_id, options.shardctl)),
-      member_(*executor_, RealClock(), machine_,
-              {.cluster_id = identity().cluster_id,
-               .seed = MakeSeed(),
-               .repair = {},
-               .peers = peers_.get(),
-               .read_pool = read_pool_,
-               .read_wall = ReadWallClock}),
-      master_service_(member_, member_, RealClock(),
-                      {identity().cluster_id,
-                       identity().node,
-                       {},
-                       DeviceIdOfDirectory(fs, options.folder),
-                       options.node_storage,
-                       read_pool_,
-                       [this](const absl::Status& status) { return OnDamage(status); }}),
-      heartbeat_service_(MakeHeartbeatService(member_, identity().cluster_id)),
-      migration_service_(MakeMigrationService(member_, {"the master", identity().cluster_id, {}})),
-      backup_(*executor_, identity(), machine_, read_pool_),
-      membership_(*executor_, identity()),
-      publisher_(identity().cluster_id, options.shardctl),
-      transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {}
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
     FileSystem& fs, const Options& options, std::function<void(const absl::Status&)> on_failure) {
@@ -248,173 +407,6 @@ std::shared_ptr<DirectCall> Server::StartDirectCall(const std::string& address,
   return state_->membership_.IsOwnAddress(address)
              ? master::StartDirectCall(state_->master_service_, call)
              : nullptr;
-}
-
-void Server::State::RecallRegistry() {
-  const absl::StatusOr<v1::Registry> registry = ReadRegistryFile(fs_, registry_path_);
-  if (registry.ok()) {
-    RunAndWait(*executor_, [&] {
-      member_.RecallRegistry(*registry);
-      master_service_.SetSettings(registry->settings());
-    });
-  } else if (!absl::IsNotFound(registry.status())) {
-    LogWarning("master.registry_not_read", {{"error", std::string(registry.status().message())}});
-  }
-}
-
-void Server::State::OnRegistry(const v1::Registry& registry) {
-  master_service_.SetSettings(registry.settings());
-  member_.OnRegistry(registry);
-  registry_version_ = registry.version();
-  disk_->Post([this, registry] {
-    if (registry.version() != registry_version_) {
-      return;  // a newer one comes behind
-    }
-    if (const absl::Status status = WriteRegistryFile(fs_, registry_path_, registry);
-        !status.ok()) {
-      LogWarning("master.registry_not_kept", {{"error", std::string(status.message())}});
-    }
-  });
-}
-
-absl::Status Server::State::OpenLog(const Options& own,
-                                    std::function<void(const absl::Status&)> on_failure) {
-  RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());
-  SetElectionTimeout(options, own.election_timeout);
-  options.advertise = own.advertise;
-  options.on_failure = std::move(on_failure);
-  // A start replays at most about this much, and the log keeps as much in memory.
-  options.snapshot_log_bytes = ProcessMemoryBudget().log_bytes / 2;
-  options.repair_table = own.repair_table;
-  options.has_room_at = HasRoomAt;
-  options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
-  ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
-                                       *snapshots_, fs_, *transport_, machine_));
-  RunAndWait(*executor_, [this] {
-    if (const uint64_t objects = machine_.imported_objects(); objects > 0) {
-      LogMigrationFinished(MigrationId::kObjectsIntoDatabase, absl::StrCat(objects, " objects"));
-    }
-    member_.Attach(log_.get());
-    backup_.Attach(log_.get());
-    log_->SetRoleObserver([this](const ReplicatedLog::State& state) {
-      member_.OnRole(state, log_->membership()->AddressOf(state.leader.value_or(NodeId())));
-    });
-    membership_.Attach(log_.get(), [this](const v1::GetMembersResponse& members) {
-      member_.SetLeaderAddress(members.leader_address());
-      publisher_.OnMembers(members);
-    });
-    replay_end_ = log_->state().last;
-    Sweep();
-  });
-  if (own.exports_metrics) {
-    metrics_.emplace(kService, *executor_, [this](metrics::Samples& out) { CollectMetrics(out); });
-  }
-  return absl::OkStatus();
-}
-
-void Server::State::CollectMetrics(metrics::Samples& samples) {
-  metrics::CollectLogMetrics(*log_, identity(), samples);
-  if (member_.leader() != nullptr) CollectLeaderMetrics(*member_.leader(), samples);
-}
-
-void Server::State::EnableSalvage(const Options& options) {
-  scrub_failed_ = options.scrub_failed;
-  MasterMachine::SalvageHooks hooks;
-  hooks.unix_ms = [] { return static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())); };
-  hooks.on_end = [this, on_salvaged = options.on_salvaged](const absl::Status& status) {
-    if (!status.ok()) {
-      LogError("master.database_not_rebuilt", {{"error", status.message()}});
-      return;
-    }
-    if (on_salvaged) on_salvaged();
-    if (machine_.IsSalvaged()) {
-      LogError("master.database_rebuilt", {{"lost_objects", machine_.FindLostObjects().count}});
-    }
-  };
-  hooks.on_history_lost = [](ShardId shard) {
-    LogError("master.history_lost", {{"shard", shard.value()}});
-  };
-  machine_.EnableSalvage(std::move(hooks));
-}
-
-void Server::State::Sweep() {
-  if (log_ != nullptr) {
-    const bool failed = scrub_failed_ && scrub_failed_();
-    if (!std::exchange(scrub_had_failed_, failed) && failed) machine_.SuspectDamage();
-    // The replay reads a block for each record that it removes, and none of them is needed again.
-    const ReplicatedLog::State state = log_->state();
-    machine_.LimitCache(state.applied < std::min(replay_end_, state.last));
-    const auto sweep = [this] {
-      if (log_ == nullptr) return;
-      executor_->RunAfter(machine_.Sweep() ? kSweepPause : kSweepCheck, [this] { Sweep(); });
-    };
-    store::BlockingRead read = machine_.PlanSweep();
-    read ? RunBlockingRead(read_pool_, *executor_, std::move(read), sweep) : sweep();
-  }
-}
-
-// Another member probably has the block intact. If all are damaged, each tries once in a while.
-bool Server::State::OnDamage(const absl::Status& status) {
-  LogError("master.database_damaged", {{"error", status.message()}});
-  if (log_ == nullptr) return false;
-  if (log_->membership()->VoterCount() == 1) {
-    machine_.Sweep();  // rebuilds the database
-    return false;
-  }
-  const SteadyTime now = RealClock().SteadyNow();
-  if (!handed_over_.has_value() || now - *handed_over_ > kHandOverInterval) handed_over_ = now;
-  if (now - *handed_over_ > kHandOverTime) return false;
-  // In a circle, so that two damaged members do not pass it back and forth; past one that is down.
-  std::vector<NodeId> voters;
-  for (const auto& [id, member] : log_->membership()->members) {
-    if (id != identity().node && member.role == Membership::Role::kVoter) voters.push_back(id);
-  }
-  const auto next = std::upper_bound(voters.begin(), voters.end(), identity().node);
-  const int64_t skipped = (now - *handed_over_) / kHeirTimeout;
-  log_->TransferLeadership(voters[(next - voters.begin() + skipped) % std::ssize(voters)]);
-  return true;
-}
-
-void Server::State::Follow(const Options& options) {
-  ShardctlWatcherOptions watch;
-  watch.addresses = options.shardctl;
-  watch.cluster_id = identity().cluster_id;
-  watch.group = identity().group;
-  // The present one is told once more: the log has the owners of shards, not where groups are.
-  RunAndWait(*executor_, [&] {
-    watch.after = ConfigVersion(std::max<uint64_t>(machine_.config_version().value(), 1) - 1);
-  });
-  ShardctlWatcher::Events events;
-  events.on_configuration = [this](const ShardConfig& configuration) {
-    peers_->SetGroups(configuration);
-    member_.OnConfiguration(configuration);
-    publisher_.OnConfiguration();
-  };
-  events.on_registry = [this](const v1::Registry& registry) { OnRegistry(registry); };
-  watcher_ = std::make_unique<ShardctlWatcher>(*executor_, std::move(watch), std::move(events));
-}
-
-Server::State::~State() {
-  metrics_.reset();
-  watcher_.reset();
-  if (log_ != nullptr) {
-    HandOver(*executor_, *log_, kHandOverPatience);
-  }
-  RunAndWait(*executor_, [this] {
-    member_.Attach(nullptr);
-    backup_.Attach(nullptr);
-    membership_.Attach(nullptr);
-    log_.reset();
-  });
-  peers_.reset();
-  if (port_ != nullptr) {
-    port_->Shutdown(kShutdownGrace);
-  }
-  transport_.reset();
-  readers_.reset();
-  StopExecutor(disk_);
-  StopExecutor(snapshots_);
-  StopExecutor(executor_);
 }
 
 }  // namespace ballast::master

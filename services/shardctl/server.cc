@@ -92,15 +92,107 @@ absl::Status ReadStoredCluster(FileSystem& fs, const Options& options,
 }
 
 struct Server::State {
-  State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder);
-  ~State();
+  State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder)
+      : folder_(std::move(folder)),
+        executor_(MakeThreadExecutor(kService)),
+        disk_(MakeThreadExecutor("shardctl-disk")),
+        snapshots_(MakeThreadExecutor("shardctl-images")),
+        machine_(identity().shard_count),
+        watches_(*executor_, machine_),
+        pool_watches_(*executor_, machine_),
+        watched_(machine_, watches_, pool_watches_),
+        calls_(*executor_, {kService, identity().cluster_id, identity().Addresses(),
+                            identity().node, DeviceIdOfDirectory(fs, folder_->log_folder())}),
+        service_(MakeShardctlService(calls_, machine_, watches_, options.security)),
+        pools_(MakePoolService(calls_, machine_, pool_watches_)),
+        backup_(*executor_, identity(), machine_),
+        membership_(*executor_, identity()),
+        cluster_(MakeClusterService(calls_, machine_, options.security,
+                                    [this] { return membership_.members(); })),
+        transport_(
+            std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {
+    calls_.SetControllers([this] { return Controllers(); });
+    calls_.SetCallerCheck([this](const Caller& caller) {
+      return caller.role == Role::kNode ? CheckNodeIsKnown(machine_.cluster(), caller.principal_id)
+                                        : absl::OkStatus();
+    });
+    calls_.SetPolls([this](const absl::Status& status) {
+      watches_.FailAll(status);
+      pool_watches_.FailAll(status);
+    });
+  }
+
+  ~State() {
+    metrics_.reset();
+    if (log_ != nullptr) {
+      HandOver(*executor_, *log_, kHandOverPatience);
+    }
+    RunAndWait(*executor_, [this] {
+      calls_.Detach();
+      backup_.Attach(nullptr);
+      membership_.Attach(nullptr);
+      log_.reset();
+    });
+    if (port_ != nullptr) {
+      port_->Shutdown(kShutdownGrace);
+    }
+    transport_.reset();
+    disk_.reset();
+    snapshots_.reset();
+    executor_.reset();
+  }
 
   const MemberIdentity& identity() const { return folder_->identity(); }
-  absl::Status OpenLog(FileSystem& fs, const Options& options,
-                       std::function<void(const absl::Status&)> on_failure);
-  std::vector<std::string> Controllers() const;
-  void OnMembers(const v1::GetMembersResponse& members);
-  void CollectMetrics(metrics::Samples& samples) const;
+
+  absl::Status OpenLog(FileSystem& fs, const Options& own,
+                       std::function<void(const absl::Status&)> on_failure) {
+    RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());
+    SetElectionTimeout(options, own.election_timeout);
+    options.advertise = own.advertise;
+    options.on_failure = std::move(on_failure);
+    options.has_room_at = HasRoomAt;
+    options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
+    ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
+                                         *snapshots_, fs, *transport_, watched_));
+    RunAndWait(*executor_, [this] {
+      calls_.Attach(*log_);
+      backup_.Attach(log_.get());
+      membership_.Attach(log_.get(), [this](const auto& members) { OnMembers(members); });
+    });
+    metrics_.emplace(kService, *executor_, [this](metrics::Samples& out) { CollectMetrics(out); });
+    return absl::OkStatus();
+  }
+
+  // Only the leader's log is sure to be current.
+  std::vector<std::string> Controllers() const {
+    const v1::GetMembersResponse group = membership_.members();
+    if (!group.is_leader()) return KnownControllers(identity().cluster_id);
+    std::vector<std::string> addresses;
+    for (const bool voters : {true, false}) {
+      for (const v1::GroupMember& member : group.members()) {
+        if (member.voter() == voters) addresses.push_back(member.address());
+      }
+    }
+    return addresses;
+  }
+
+  // Without a leader this log may be stale, so it does not replace a list from another source.
+  void OnMembers(const v1::GetMembersResponse& members) {
+    const Membership& current = *log_->membership();
+    std::vector<std::string> addresses = current.Addresses();
+    if (addresses == remembered_ || !current.Has(identity().node) ||
+        (members.leader_address().empty() && !KnownControllers(identity().cluster_id).empty())) {
+      return;
+    }
+    remembered_ = std::move(addresses);
+    RememberControllers(identity().cluster_id, remembered_);
+  }
+
+  void CollectMetrics(metrics::Samples& samples) const {
+    samples.Gauge("ballast_shardctl_config_version", "The latest shard configuration applied here.",
+                  machine_.current_version().value());
+    metrics::CollectLogMetrics(*log_, identity(), samples);
+  }
 
   const std::unique_ptr<MemberFolder> folder_;
   std::unique_ptr<Executor> executor_;  // of the log and all that stands on it
@@ -122,35 +214,6 @@ struct Server::State {
   std::vector<std::string> remembered_;  // likewise; the last list given to RememberControllers
   std::optional<metrics::Source> metrics_;
 };
-
-Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder)
-    : folder_(std::move(folder)),
-      executor_(MakeThreadExecutor(kService)),
-      disk_(MakeThreadExecutor("shardctl-disk")),
-      snapshots_(MakeThreadExecutor("shardctl-images")),
-      machine_(identity().shard_count),
-      watches_(*executor_, machine_),
-      pool_watches_(*executor_, machine_),
-      watched_(machine_, watches_, pool_watches_),
-      calls_(*executor_, {kService, identity().cluster_id, identity().Addresses(), identity().node,
-                          DeviceIdOfDirectory(fs, folder_->log_folder())}),
-      service_(MakeShardctlService(calls_, machine_, watches_, options.security)),
-      pools_(MakePoolService(calls_, machine_, pool_watches_)),
-      backup_(*executor_, identity(), machine_),
-      membership_(*executor_, identity()),
-      cluster_(MakeClusterService(calls_, machine_, options.security,
-                                  [this] { return membership_.members(); })),
-      transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {
-  calls_.SetControllers([this] { return Controllers(); });
-  calls_.SetCallerCheck([this](const Caller& caller) {
-    return caller.role == Role::kNode ? CheckNodeIsKnown(machine_.cluster(), caller.principal_id)
-                                      : absl::OkStatus();
-  });
-  calls_.SetPolls([this](const absl::Status& status) {
-    watches_.FailAll(status);
-    pool_watches_.FailAll(status);
-  });
-}
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
     FileSystem& fs, const Options& options, std::function<void(const absl::Status&)> on_failure) {
@@ -195,76 +258,6 @@ void Server::Introduce(NodeId member, const std::string& address) {
 
 void Server::TransferLeadership(NodeId to) const {
   state_->executor_->Post([state = state_.get(), to] { state->log_->TransferLeadership(to); });
-}
-
-absl::Status Server::State::OpenLog(FileSystem& fs, const Options& own,
-                                    std::function<void(const absl::Status&)> on_failure) {
-  RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());
-  SetElectionTimeout(options, own.election_timeout);
-  options.advertise = own.advertise;
-  options.on_failure = std::move(on_failure);
-  options.has_room_at = HasRoomAt;
-  options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
-  ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
-                                       *snapshots_, fs, *transport_, watched_));
-  RunAndWait(*executor_, [this] {
-    calls_.Attach(*log_);
-    backup_.Attach(log_.get());
-    membership_.Attach(log_.get(), [this](const auto& members) { OnMembers(members); });
-  });
-  metrics_.emplace(kService, *executor_, [this](metrics::Samples& out) { CollectMetrics(out); });
-  return absl::OkStatus();
-}
-
-void Server::State::CollectMetrics(metrics::Samples& samples) const {
-  samples.Gauge("ballast_shardctl_config_version", "The latest shard configuration applied here.",
-                machine_.current_version().value());
-  metrics::CollectLogMetrics(*log_, identity(), samples);
-}
-
-// Only the leader's log is sure to be current.
-std::vector<std::string> Server::State::Controllers() const {
-  const v1::GetMembersResponse group = membership_.members();
-  if (!group.is_leader()) return KnownControllers(identity().cluster_id);
-  std::vector<std::string> addresses;
-  for (const bool voters : {true, false}) {
-    for (const v1::GroupMember& member : group.members()) {
-      if (member.voter() == voters) addresses.push_back(member.address());
-    }
-  }
-  return addresses;
-}
-
-// Without a leader this log may be stale, so it does not replace a list from another source.
-void Server::State::OnMembers(const v1::GetMembersResponse& members) {
-  const Membership& current = *log_->membership();
-  std::vector<std::string> addresses = current.Addresses();
-  if (addresses == remembered_ || !current.Has(identity().node) ||
-      (members.leader_address().empty() && !KnownControllers(identity().cluster_id).empty())) {
-    return;
-  }
-  remembered_ = std::move(addresses);
-  RememberControllers(identity().cluster_id, remembered_);
-}
-
-Server::State::~State() {
-  metrics_.reset();
-  if (log_ != nullptr) {
-    HandOver(*executor_, *log_, kHandOverPatience);
-  }
-  RunAndWait(*executor_, [this] {
-    calls_.Detach();
-    backup_.Attach(nullptr);
-    membership_.Attach(nullptr);
-    log_.reset();
-  });
-  if (port_ != nullptr) {
-    port_->Shutdown(kShutdownGrace);
-  }
-  transport_.reset();
-  disk_.reset();
-  snapshots_.reset();
-  executor_.reset();
 }
 
 }  // namespace ballast::shardctl
