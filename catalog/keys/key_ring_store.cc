@@ -38,13 +38,6 @@ absl::Status RingContended() {
   return absl::AbortedError("concurrent requests keep changing the key ring; try again");
 }
 
-std::vector<crypto::FileKey> WithoutNames(const std::vector<crypto::Key>& keys) {
-  std::vector<crypto::FileKey> unnamed;
-  unnamed.reserve(keys.size());
-  for (const crypto::Key& key : keys) unnamed.push_back({"", key});
-  return unnamed;
-}
-
 std::shared_ptr<vault::Keys> VaultKeysOfStore(client::Client& client) {
   return std::make_shared<vault::Keys>([&client]() -> vault::Keys::Entries {
     ASSIGN_OR_RETURN(const config::Stored stored, config::Read(client));
@@ -68,10 +61,6 @@ KeyRingStore::KeyRingStore(client::Client& client, KeyFiles files,
       files_(std::move(files)),
       vault_(vault_keys != nullptr ? std::move(vault_keys) : VaultKeysOfStore(client)),
       named_keys_(client, files_, *vault_, [this] { return CurrentKey().status(); }) {}
-
-KeyRingStore::KeyRingStore(client::Client& client, std::string file_name,
-                           const std::vector<crypto::Key>& keys)
-    : KeyRingStore(client, KeyFiles::Given(std::move(file_name), WithoutNames(keys))) {}
 
 absl::StatusOr<crypto::Key> KeyRingStore::OpenEnvelope(const crypto::Envelope& envelope) {
   const std::string& id = envelope.ring_key_id();

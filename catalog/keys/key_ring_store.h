@@ -119,8 +119,6 @@ class KeyRingStore {
   // `key_file` is empty if there is none.
   KeyRingStore(client::Client& client, std::string key_file)
       : KeyRingStore(client, KeyFiles(std::move(key_file), "")) {}
-  // With the keys of a file on another machine, which is never opened. `keys` is not empty.
-  KeyRingStore(client::Client& client, std::string file_name, const std::vector<crypto::Key>& keys);
 
   // Those of SSE-KMS, under the same master keys. Only an endpoint that opens the ring adds one.
   NamedKeys& named_keys() { return named_keys_; }
