@@ -21,9 +21,6 @@
 
 namespace ballast::client {
 
-// When and whether to try a failed call again. Pure: no clock, no waiting, no channel; the caller
-// says how many tries it made and how long ago it began, and does the waiting itself.
-
 // How slow the cluster is for one client. Only calls that succeed count, so a server that hangs
 // lengthens no timeout. Thread-safe.
 class CallPace {
@@ -49,6 +46,9 @@ class CallPace {
   mutable absl::Mutex mu_;
   DelayEstimator delays_ ABSL_GUARDED_BY(mu_);
 };
+
+// When and whether to try a failed call again. Pure: no clock, no waiting, no channel; the caller
+// says how many tries it made and how long ago it began, and does the waiting itself.
 
 // What one try tells about the operation.
 enum class TryOutcome {

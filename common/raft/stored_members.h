@@ -15,7 +15,7 @@
 #include "common/raft/storage/member_folder.h"
 #include "protos/membership_service.pb.h"
 
-// The members of a group, in the directory of a shard controller or master that is not running.
+// Inspection and repair of the directory of a shard controller or master, outside its running log.
 
 namespace ballast {
 

@@ -29,7 +29,7 @@ UPPER = ("catalog", "s3", "replication", "admin", "importer", "programs")
 S3_LAYERS = ("http", "auth", "body", "integrations", "admission", "api")
 # The gateway's messages but for what waits and reads; what its clusters only remember or translate.
 GATEWAY_PURE = (r"gateway/(protocol/(?!dispatcher|message_reader|standard_streams)|"
-                r"embedded/(adopted_chunks|config_history|reported_usage)|remote/cluster_views)")
+                r"embedded/(adopted_chunks|config_history)|remote/cluster_views)")
 # What only decides.
 PURE = (r"(services/\w+|replication|s3/admission)/core/|"
         rf"services/master/({'|'.join(MASTER_ROOMS)})/|{GATEWAY_PURE}")

@@ -22,8 +22,6 @@
 
 namespace ballast::master {
 
-// The rules of object lock. Pure.
-
 // How objects follow the setting default_replicas. Part of the log's meaning: never to be changed.
 
 using ReplicaSource = v1::master_log::ReplicaSource;
@@ -64,6 +62,8 @@ struct DefaultReplicas {
     return {source, For(v1::master_log::REPLICA_SOURCE_DEFAULT, now.wanted), now.storage_class};
   }
 };
+
+// The rules of object lock. Pure.
 
 // The time of a command on both clocks. A retention ends only when it has passed on both.
 struct LockTime {
