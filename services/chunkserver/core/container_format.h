@@ -41,7 +41,6 @@ inline constexpr uint64_t kContainerPrefixBytes =
     kContainerHeaderBytes + kContainerBytesMax / kRecordBytesMin * kMarkBytes;
 inline constexpr uint64_t kIndexEntryBytes = 20;
 inline constexpr uint64_t kIndexTrailerBytes = 16;
-inline constexpr uint64_t kContainerFileBytesMax = kContainerBytesMax + KiB(128);
 
 // Longer chunks are *large* records, with a table of block checksums. They have containers of their
 // own, of format 2.
