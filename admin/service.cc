@@ -259,6 +259,8 @@ void Service::Audit(const Requester& requester, const std::string& operation,
   record.operation = operation;
   record.admin_method = admin_method;
   record.detail = detail;
+  // Other messages can quote a secret of the request.
+  if (error.http_status == 403) record.reason = outcome.message();
   record.administrative = true;
   router_.Observe(record);
 }

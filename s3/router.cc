@@ -288,6 +288,11 @@ void Router::Run(const Request& received, const Caller* console_caller, bool of_
                                  request, exchange.name, exchange.query, options_.region);
     SendError(request, status, id, exchange.format, response);
     if (response.status() != kNotModified.http_status) error = ErrorOf(status).name;
+    // An unknown id is not logged: it may be a secret in the wrong field.
+    for (const auto& [name, text] : ElementsOf(status)) {
+      if (name == "AWSAccessKeyId" && error == kSignatureDoesNotMatch.name)
+        exchange.detail = "access key " + text;
+    }
   }
   using Origin = RequestRecord::Origin;
   RequestRecord record;
@@ -303,6 +308,7 @@ void Router::Run(const Request& received, const Caller* console_caller, bool of_
   record.detail = exchange.detail;
   record.http_status = response.status();
   record.error = error;
+  if (!error.empty()) record.reason = status.message();
   record.received_bytes = body.bytes();
   record.sent_bytes = response.sent_body_bytes();
   record.peer = request.peer;

@@ -11,6 +11,7 @@ struct EntryOutcome {
   std::string version_id;
   int http_status = 0;
   std::string error;  // the S3 error code; empty on success
+  std::string reason = "";
 };
 
 }  // namespace ballast::s3

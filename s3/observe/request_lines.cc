@@ -40,6 +40,7 @@ void ForEachLoggedRecord(const RequestRecord& request,
     record.version_id = entry.version_id;
     record.http_status = entry.http_status;
     record.error = entry.error;
+    record.reason = entry.reason;
     record.received_bytes = record.sent_bytes = 0;
     record.entries = {};
     visit(record);
@@ -78,6 +79,7 @@ std::string RequestLine(const RequestRecord& record) {
   add_text("detail", record.detail, kNameBytesMax);
   line["status"] = record.http_status;
   add_text("error", record.error);
+  add_text("reason", record.reason, kNameBytesMax);
   line["duration_us"] = absl::ToInt64Microseconds(record.elapsed);
   line["received_bytes"] = record.received_bytes;
   line["sent_bytes"] = record.sent_bytes;

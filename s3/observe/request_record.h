@@ -43,6 +43,7 @@ struct RequestRecord {
   absl::string_view account;
   absl::Span<const EntryOutcome> entries;  // input: of DeleteObjects
   absl::string_view admin_method = {};     // of the admin API, such as "SetQuota"
+  absl::string_view reason = {};           // input: the message of `error`
   // Whose usage it is. Both are null unless it is an S3 operation, and empty until they were found.
   const iam::Principal* principal = nullptr;
   const Bucket* found_bucket = nullptr;  // of a view: its source

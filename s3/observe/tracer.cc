@@ -23,11 +23,17 @@ namespace ballast::s3 {
 namespace {
 
 constexpr size_t kSubscriptionsMax = 16;
+constexpr size_t kKeptFailuresMax = 1000;
 constexpr size_t kTraceQueueBytesMax = MiB(1);
 constexpr absl::Duration kTraceBatchInterval = absl::Milliseconds(10);
 constexpr absl::Duration kTraceKeepaliveInterval = absl::Seconds(2);
 constexpr absl::Duration kTraceAuthorizationInterval = absl::Seconds(2);
 constexpr absl::string_view kKeepaliveLine = "{\"event\":\"keepalive\"}\n";
+
+// Clients ask for missing objects all the time, which would displace the refusals.
+bool IsKeptFailure(const RequestRecord& record) {
+  return !record.error.empty() && record.http_status != 404 && record.operation != kTraceOperation;
+}
 
 }  // namespace
 
@@ -74,7 +80,8 @@ void Tracer::Stream(const std::shared_ptr<Subscription>& subscription, Response&
   if (!response.failed()) response.End().IgnoreError();
 }
 
-absl::StatusOr<std::shared_ptr<Tracer::Subscription>> Tracer::Subscribe(TraceFilter filter) {
+absl::StatusOr<std::shared_ptr<Tracer::Subscription>> Tracer::Subscribe(TraceFilter filter,
+                                                                        bool recent) {
   auto subscription = std::make_shared<Subscription>(std::move(filter));
   subscription->queue.Push(kKeepaliveLine);  // the head is sent with the first line
   {
@@ -83,6 +90,14 @@ absl::StatusOr<std::shared_ptr<Tracer::Subscription>> Tracer::Subscribe(TraceFil
     if (subscriptions_.size() >= kSubscriptionsMax) {
       return MakeError(kSlowDown,
                        absl::StrCat("this endpoint already serves ", kSubscriptionsMax, " traces"));
+    }
+    for (const Failure& failure : failures_) {
+      RequestRecord record;
+      record.bucket = failure.bucket;
+      record.key = failure.key;
+      record.elapsed = failure.elapsed;
+      record.http_status = 400;
+      if (recent && subscription->filter.Matches(record)) subscription->queue.Push(failure.line);
     }
     subscriptions_.push_back(subscription);
     active_ = true;
@@ -110,7 +125,7 @@ void Tracer::Stop() {
 }
 
 void Tracer::OnRequest(const RequestRecord& request) {
-  if (!active_) return;
+  if (!active_ && request.entries.empty() && !IsKeptFailure(request)) return;
   std::vector<std::shared_ptr<Subscription>> subscriptions;
   {
     const absl::MutexLock lock(&mu_);
@@ -118,6 +133,13 @@ void Tracer::OnRequest(const RequestRecord& request) {
   }
   ForEachLoggedRecord(request, [&](const RequestRecord& record) {
     std::string line;
+    if (IsKeptFailure(record)) {
+      line = RequestLine(record);
+      Failure failure{std::string(record.bucket), std::string(record.key), record.elapsed, line};
+      const absl::MutexLock lock(&mu_);
+      failures_.push_back(std::move(failure));
+      if (failures_.size() > kKeptFailuresMax) failures_.pop_front();
+    }
     for (const auto& subscription : subscriptions) {
       if (!subscription->filter.Matches(record)) continue;
       if (line.empty()) line = RequestLine(record);
@@ -178,7 +200,7 @@ std::string RequestText(const nlohmann::ordered_json& line) {
   const std::string name = absl::StrCat(TextField(line, "bucket"), key.empty() ? "" : "/", key);
   if (!name.empty()) absl::StrAppend(&text, " ", ShellWord(name));
   absl::StrAppend(&text, " ");
-  for (const char* field : {"detail", "error", "access_key", "peer", "id"}) {
+  for (const char* field : {"detail", "error", "access_key", "peer", "id", "reason"}) {
     const std::string value = TextField(line, field);
     if (!value.empty()) absl::StrAppend(&text, " ", field, "=", value);
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -52,7 +53,8 @@ class Tracer final : public RequestObserver {
   void Stream(const std::shared_ptr<Subscription>& subscription, Response& response,
               absl::FunctionRef<bool()> authorized);
   // The same two without HTTP. `send` also gets a keepalive line now and then, and returns false to end.
-  absl::StatusOr<std::shared_ptr<Subscription>> Subscribe(TraceFilter filter);
+  // With `recent`, the lines of the latest failed requests come first.
+  absl::StatusOr<std::shared_ptr<Subscription>> Subscribe(TraceFilter filter, bool recent = false);
   void Follow(const std::shared_ptr<Subscription>& subscription,
               absl::FunctionRef<bool(absl::string_view lines)> send);
 
@@ -62,7 +64,15 @@ class Tracer final : public RequestObserver {
   void OnRequest(const RequestRecord& request) override;
 
  private:
+  struct Failure {
+    std::string bucket;
+    std::string key;
+    absl::Duration elapsed;
+    std::string line;
+  };
+
   absl::Mutex mu_;
+  std::deque<Failure> failures_ ABSL_GUARDED_BY(mu_);  // oldest first
   std::vector<std::shared_ptr<Subscription>> subscriptions_ ABSL_GUARDED_BY(mu_);
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
   std::atomic<bool> active_ = false;  // !subscriptions_.empty()

@@ -283,7 +283,7 @@ absl::Status Trace(Call& call, const api::TraceRequest& request,
   const s3::TraceFilter filter{
       request.bucket(), request.prefix(), request.errors(),
       absl::Milliseconds(1) * static_cast<double>(request.slower_than_ms())};
-  ASSIGN_OR_RETURN(const auto subscription, call.tracer->Subscribe(filter));
+  ASSIGN_OR_RETURN(const auto subscription, call.tracer->Subscribe(filter, request.recent()));
   absl::Status status = absl::UnavailableError("the endpoint is stopping");
   call.tracer->Follow(subscription, [&](absl::string_view lines) {
     for (const absl::string_view line : absl::StrSplit(lines, '\n', absl::SkipEmpty())) {

@@ -4712,6 +4712,8 @@ export interface TraceRequest {
   slower_than_ms?: number;
   /** also the requests of the other nodes that the cluster has at the start */
   all_nodes?: boolean;
+  /** begins with the last 1,000 failed requests of each node, except those with status 404 */
+  recent?: boolean;
 }
 
 /** A line of the access log (docs/operations/monitoring.md#logs-and-traces). */
@@ -4739,6 +4741,7 @@ export interface TraceResponse {
   truncated: boolean;
   count: number;
   admin_method: string;
+  reason: string;
   /** with `all_nodes`, the name of the sender; empty: the called server */
   node: string;
   /** in a keepalive: why `node` cannot be followed; it is retried */
@@ -4866,6 +4869,9 @@ export interface UpdateKeyRequest {
   expires?: string;
   /** with `disabled`; as in RemoveKeyRequest */
   disable_created?: boolean;
+  read_only?: boolean;
+  /** without names: all */
+  buckets?: IdentitiesNamesInput;
   /** As it was read. If the key has changed since, the call fails with FAILED_PRECONDITION. */
   edited?: AccessKeyInput;
 }

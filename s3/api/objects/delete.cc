@@ -308,7 +308,8 @@ absl::Status DeleteObjects(Call& call) {
   for (const Deletion& deletion : deletions) {
     const absl::Status& status = deletion.result.status();
     const S3Error error = status.ok() ? S3Error{"", 200} : ErrorOf(ToS3(status));
-    call.entries.push_back({deletion.key, deletion.version, error.http_status, error.name});
+    call.entries.push_back({deletion.key, deletion.version, error.http_status, error.name,
+                            std::string(status.message())});
     if (status.ok() && quiet) continue;
     const pugi::xml_node entry = entries.Add(status.ok() ? "Deleted" : "Error");
     AddText(entry, "Key", deletion.key);
