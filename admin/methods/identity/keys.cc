@@ -267,6 +267,8 @@ class Revocation {
 
 absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest& request) {
   RETURN_IF_ERROR(CheckKeyPolicy(request.policy()));
+  if (std::ranges::count(request.buckets().names(), "") > 0)
+    return absl::InvalidArgumentError("a bucket's name must not be empty");
   const bool sets_expiry = request.expiry_case() != api::UpdateKeyRequest::EXPIRY_NOT_SET;
   uint64_t expiry = 0;
   if (request.has_expires() ? request.expires() != "never" : request.expires_unix_ms() != 0) {
@@ -274,16 +276,21 @@ absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest
   }
   ASSIGN_OR_RETURN(const Revocation revocation, Revocation::Of(call, request));
   const auto narrow = [&request](client::AccessKey& key) {
-    if (key.id == request.id()) key.policy = request.policy();
+    if (key.id != request.id()) return;
+    if (request.has_policy()) key.policy = request.policy();
+    if (request.has_read_only()) key.read_only = request.read_only();
+    if (request.has_buckets())
+      key.buckets = {request.buckets().names().begin(), request.buckets().names().end()};
   };
   const auto change = [&](client::AccessKey& key) -> absl::Status {
     RETURN_IF_ERROR(CheckMayManage(call, request, key.user));
-    RETURN_IF_ERROR(CheckEdited(
-        request, KeyMessage(key, /*with_secret=*/false),
-        {"created_unix_ms", "disabled", "name", "description", "policy", "expires_unix_ms"},
-        "the key"));
+    RETURN_IF_ERROR(CheckEdited(request, KeyMessage(key, /*with_secret=*/false),
+                                {"created_unix_ms", "disabled", "name", "description", "policy",
+                                 "expires_unix_ms", "read_only", "buckets"},
+                                "the key"));
     if (request.disabled()) RETURN_IF_ERROR(revocation.CheckNoLockOut());
-    if (!request.policy().empty()) RETURN_IF_ERROR(CheckAdministratorRemains(call, narrow));
+    if (!request.policy().empty() || request.read_only() || !request.buckets().names().empty())
+      RETURN_IF_ERROR(CheckAdministratorRemains(call, narrow));
     const client::AccessKey before = key;
     ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user, expiry));
     if (call.reach == Reach::kOwnKeys && Outlives(key, latest))
@@ -294,7 +301,7 @@ absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest
     if (request.has_secret()) key.secret = request.secret();
     if (request.has_name()) key.name = request.name();
     if (request.has_description()) key.description = request.description();
-    if (request.has_policy()) key.policy = request.policy();
+    narrow(key);
     if (sets_expiry) key.expires_unix_ms = expiry;
     if (sets_expiry && Outlives(key, latest)) key.expires_unix_ms = latest;
     return call.reach == Reach::kOwnKeys ? CheckOwnChange(call, before, key) : absl::OkStatus();
