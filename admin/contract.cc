@@ -134,6 +134,9 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
     return Reach::kOwnKeys;
   if (method.name() == "ReportUsage" && !principal.anonymous() && !decision.forbidden())
     return Reach::kOwnKeys;
+  const bool of_undo = action == "admin:Undelete" || action == "admin:ListDeleted";
+  if (of_undo && !principal.anonymous() && !principal.narrowed() && !decision.forbidden())
+    return Reach::kOwnKeys;
   return KeyDenied(method, principal, action, decision);
 }
 

@@ -84,7 +84,7 @@ struct Grant {
 
 // How much of a method a caller may use.
 enum class Reach {
-  kOwnKeys,  // only the keys, or the usage, of the caller's user
+  kOwnKeys,  // only the keys, the usage or the deleted data of the caller's user
   kUsers,    // everything but the keys of the store's own account
   kStore,
 };

@@ -155,7 +155,8 @@ bool NamesObjects(const Statement& statement, const AccessRequest& request, bool
 // Computes `arn` if it is empty.
 bool CoversResource(const Statement& statement, const AccessRequest& request, std::string& arn,
                     bool as_minio) {
-  if (request.every_object && request.action.scope == Action::Scope::kObject) {
+  const Action::Scope scope = request.action.scope;
+  if (request.every_object && (scope == Action::Scope::kObject || scope == Action::Scope::kKey)) {
     return NamesObjects(statement, request, statement.allows != statement.not_resource) !=
            statement.not_resource;
   }

@@ -49,7 +49,13 @@ namespace {
 
 constexpr char kAnyBucketId[] = "any";
 
-// The bucket that has a name, and the deleted ones, without the record that it was restored from.
+absl::Status AuthorizeUndo(const Call& call, const s3::Bucket& bucket, bool is_deleted) {
+  return call.reach == Reach::kOwnKeys ? AuthorizeOwnersUndo(call.grant, bucket, is_deleted)
+                                       : absl::OkStatus();
+}
+
+// The bucket that has a name, and the deleted ones, without the record that it was restored from, and
+// without those that the caller may not restore.
 struct BucketsOfName {
   std::optional<s3::Bucket> current;
   std::optional<s3::DeletedBucket> restored_from;
@@ -69,7 +75,7 @@ absl::StatusOr<BucketsOfName> FindBucketsOfName(Call& call, const std::string& n
     if (found.current.has_value() &&
         found.current->created_unix_ms == deleted.bucket.created_unix_ms) {
       found.restored_from = std::move(deleted);
-    } else {
+    } else if (AuthorizeUndo(call, deleted.bucket, /*is_deleted=*/true).ok()) {
       found.deleted.push_back(std::move(deleted));
     }
   }
@@ -204,6 +210,28 @@ absl::StatusOr<api::ListDeletedBucketsResponse> ListDeletedBuckets(
 
 }  // namespace
 
+absl::Status AuthorizeOwnersUndo(const Grant& grant, const s3::Bucket& bucket, bool is_deleted) {
+  const s3::iam::BucketAccess access = s3::ParseAccess(bucket);
+  if (access.owner != grant.principal->id()) {
+    return absl::PermissionDeniedError(
+        "without admin:ListDeleted and admin:Undelete, users restore only in their own buckets");
+  }
+  const s3::iam::BucketAccess no_bucket;
+  for (const absl::string_view action : {"s3:ListBucket", "s3:GetObject", "s3:PutObject",
+                                         "s3:DeleteObjectVersion", "s3:CreateBucket"}) {
+    const bool creates = action == "s3:CreateBucket";
+    if (creates ? !is_deleted : action == "s3:DeleteObjectVersion" && !access.versioned) continue;
+    s3::iam::AccessRequest request{*grant.principal, *s3::iam::FindAction(action),
+                                   creates ? no_bucket : access, bucket.name};
+    request.context = grant.context;
+    request.every_object = !creates;
+    const s3::iam::Decision decision = s3::iam::Evaluate(std::move(request));
+    if (!decision.allowed)
+      return ActionDenied(absl::StrCat("undo needs ", action, " on the whole bucket"), decision);
+  }
+  return absl::OkStatus();
+}
+
 api::UndoState UndoStateOf(const s3::Bucket& bucket,
                            const v1::GetHistoryResponse::Bucket& history) {
   api::UndoState state;
@@ -257,6 +285,7 @@ absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
                            "' does not exist, and was not deleted within its undo window")
             : absl::StrCat("no deleted bucket '", name, "' has this id; see 'ballast deleted'"));
   }
+  RETURN_IF_ERROR(AuthorizeUndo(call, target.bucket(), target.means_deleted));
   if (!target.bucket().view.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("'", name, "' is a read-only view, not a bucket"));
@@ -318,6 +347,11 @@ class Undeleter {
     const client::WriterScope scope(v1::WRITER_ADMINISTRATOR);
     ASSIGN_OR_RETURN(const UndoTarget target,
                      FindUndoTarget(call_, keys_.bucket, request_.bucket_id()));
+    ASSIGN_OR_RETURN(const v1::WriteFence fence,
+                     client::ReadWriteFence(call_.client, &call_.cancel));
+    has_moved_ = fence.state() == v1::WriteFence::STATE_MOVED;
+    if (call_.reach == Reach::kOwnKeys && fence.state() != v1::WriteFence::STATE_UNSPECIFIED)
+      return absl::PermissionDeniedError("after a switch of stores, only administrators restore");
     if (request_.all_versions() && target.bucket().versioning != s3::kVersioningEnabled) {
       return absl::FailedPreconditionError(
           "--all-versions needs a bucket with versioning enabled; " +
@@ -339,9 +373,6 @@ class Undeleter {
     }
     ASSIGN_OR_RETURN(
         owner_, FindEntryOwner(call_, bucket_, target.deleted_revision(), request_.bucket_id()));
-    ASSIGN_OR_RETURN(const v1::WriteFence fence,
-                     client::ReadWriteFence(call_.client, &call_.cancel));
-    has_moved_ = fence.state() == v1::WriteFence::STATE_MOVED;
     ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_, history_name_));
     restorer_.emplace(call_, bucket_);
     RETURN_IF_ERROR(SelectDeletion(restored));

@@ -24,6 +24,10 @@ absl::StatusOr<api::UndoState> ReadUndoState(Call& call, const s3::Bucket& bucke
 
 api::DeletedBucket DeletedBucketMessage(const s3::DeletedBucket& deleted);
 
+// For Reach::kOwnKeys. PERMISSION_DENIED unless the caller owns the bucket, and may do through S3 to all of its
+// objects what a restoration does.
+absl::Status AuthorizeOwnersUndo(const Grant& grant, const s3::Bucket& bucket, bool is_deleted);
+
 // The bucket that has a name, and the deleted one that a request means or that had the name before.
 struct UndoTarget {
   std::optional<s3::Bucket> current;
@@ -37,7 +41,7 @@ struct UndoTarget {
     return record.has_value() ? record->bucket.generation : 0;
   }
 };
-// `id` as in ListDeletedObjectsRequest. NOT_FOUND; FAILED_PRECONDITION for a view.
+// `id` as in ListDeletedObjectsRequest. NOT_FOUND; FAILED_PRECONDITION for a view; as AuthorizeOwnersUndo.
 absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
                                           const std::string& id);
 

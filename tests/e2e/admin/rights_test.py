@@ -82,6 +82,7 @@ ADMINISTRATOR_ONLY = {
 }
 BY_S3 = {"CreateBucket", "CreateFork"}  # authorized by S3's rules, after the request was read
 OWN = {"ReportUsage"}  # shows only the caller's own
+UNDO = {"ListDeletedObjects", "ListDeletedBuckets", "Undelete"}  # only in the caller's own buckets
 REMOTE = ALL - {"AddDisk"}
 
 
@@ -122,7 +123,7 @@ class RightsTest(AdminCase):
             "unrestricted": (root, REMOTE),
             "read-only": (self.new_key("--read-only"), READ),
             "of one bucket": (self.new_key("--bucket", "photos"), BY_S3),
-            "of a user who may do everything": (self.new_key("--user", "alice"), BY_S3 | OWN),
+            "of a user who may do everything": (self.new_key("--user", "alice"), BY_S3 | OWN | UNDO),
         }
         sts = boto3.client(
             "sts",
