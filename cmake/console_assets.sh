@@ -10,12 +10,12 @@ if [ -d "$source/node_modules" ]; then
 else
   echo "warning: building without the console's pages; run ./dev setup" >&2
   echo '<!doctype html><title>Ballast</title>This build has no console. Run ./dev build.' >"$files/index.html"
-  for name in console.js console.css favicon.svg; do echo >"$files/$name"; done
+  for name in console.js pdf.js pdf_worker.js console.css favicon.svg; do echo >"$files/$name"; done
 fi
 cd "$files"
-cat console.js console.css favicon.svg | sha256sum | cut -c1-32 | tr -d '\n' >etag
-gzip --keep --no-name console.js console.css
-for name in index.html favicon.svg console.js{,.gz} console.css{,.gz} etag; do
+cat ./*.js console.css favicon.svg | sha256sum | cut -c1-32 | tr -d '\n' >etag
+gzip --keep --no-name ./*.js console.css
+for name in index.html favicon.svg {console,pdf,pdf_worker}.js{,.gz} console.css{,.gz} etag; do
   symbol="_binary_${name//./_}"
   cat <<TEXT
 __asm__(".pushsection .rodata\n.global ${symbol}_start, ${symbol}_end\n"

@@ -119,6 +119,10 @@ BALLAST_EMBEDDED(kScript, console_js);
 BALLAST_EMBEDDED(kScriptGzip, console_js_gz);
 BALLAST_EMBEDDED(kStyle, console_css);
 BALLAST_EMBEDDED(kStyleGzip, console_css_gz);
+BALLAST_EMBEDDED(kPdf, pdf_js);
+BALLAST_EMBEDDED(kPdfGzip, pdf_js_gz);
+BALLAST_EMBEDDED(kPdfWorker, pdf_worker_js);
+BALLAST_EMBEDDED(kPdfWorkerGzip, pdf_worker_js_gz);
 BALLAST_EMBEDDED(kEtag, etag);
 
 namespace {
@@ -199,6 +203,9 @@ absl::Status SendAsset(const Asset& asset, const Request& request, Response& res
   response.AddHeader("Cache-Control", "no-cache");
   response.AddHeader("ETag", etag);
   response.AddHeader("Vary", "Accept-Encoding");
+  // A worker has the policy of its script. The one that parses PDFs must neither run text nor send requests.
+  response.AddHeader("Content-Security-Policy",
+                     "default-src 'none'; script-src 'wasm-unsafe-eval'");
   if (request.Get("if-none-match") == etag) return response.Send(304);
   if (asset.gzip.empty() || !absl::StrContains(request.Get("accept-encoding"), "gzip")) {
     return response.Send(200, asset.plain);
@@ -224,6 +231,10 @@ absl::Status SendPage(absl::string_view path, const Request& request, Response& 
        Between(kScriptGzipBegin, kScriptGzipEnd)},
       {"/console.css", "text/css; charset=utf-8", Between(kStyleBegin, kStyleEnd),
        Between(kStyleGzipBegin, kStyleGzipEnd)},
+      {"/pdf.js", "text/javascript; charset=utf-8", Between(kPdfBegin, kPdfEnd),
+       Between(kPdfGzipBegin, kPdfGzipEnd)},
+      {"/pdf_worker.js", "text/javascript; charset=utf-8", Between(kPdfWorkerBegin, kPdfWorkerEnd),
+       Between(kPdfWorkerGzipBegin, kPdfWorkerGzipEnd)},
       {"/favicon.svg", "image/svg+xml", Between(kIconBegin, kIconEnd)}};
   for (const Asset& asset : assets) {
     if (asset.path == path) return SendAsset(asset, request, response);

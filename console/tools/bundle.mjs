@@ -8,12 +8,11 @@ import { licenseNotices } from "./licenses.mjs";
 
 const top = fileURLToPath(new URL("..", import.meta.url));
 
-/** Builds the console's four files into the directory `out`. */
+/** Builds the console's files into the directory `out`. */
 export async function bundle(out) {
   await mkdir(out, { recursive: true });
-  const { metafile } = await build({
+  const options = {
     absWorkingDir: top,
-    entryPoints: { console: "src/main.tsx" },
     outdir: resolve(out),
     bundle: true,
     minify: true,
@@ -21,9 +20,20 @@ export async function bundle(out) {
     legalComments: "none",
     target: ["es2022", "chrome111", "firefox115", "safari16.4"],
     define: { "process.env.NODE_ENV": '"production"' },
+    loader: { ".wasm": "binary", ".pfb": "binary" },
     logLevel: "warning",
-  });
-  const bundled = Object.values(metafile.outputs)
+  };
+  const builds = await Promise.all([
+    build({ ...options, entryPoints: { console: "src/main.tsx" } }),
+    // Only a preview loads these two.
+    build({
+      ...options,
+      entryPoints: { pdf: "src/pdf/open.ts", pdf_worker: "pdfjs-dist/legacy/build/pdf.worker.mjs" },
+      format: "esm",
+    }),
+  ]);
+  const bundled = builds
+    .flatMap(({ metafile }) => Object.values(metafile.outputs))
     .flatMap((output) => Object.entries(output.inputs))
     .filter(([, input]) => input.bytesInOutput > 0)
     .map(([path]) => resolve(top, path));

@@ -9,11 +9,14 @@ import { pipeline } from "node:stream";
 const files = new Map([
   ["/", ["index.html", "text/html; charset=utf-8"]],
   ["/console.js", ["console.js", "text/javascript; charset=utf-8"]],
+  ["/pdf.js", ["pdf.js", "text/javascript; charset=utf-8"]],
+  ["/pdf_worker.js", ["pdf_worker.js", "text/javascript; charset=utf-8"]],
   ["/console.css", ["console.css", "text/css; charset=utf-8"]],
   ["/favicon.svg", ["favicon.svg", "image/svg+xml"]],
 ]);
 
-// The same policy as in admin/console/.
+// The same policies as in admin/console/.
+const ASSET_POLICY = "default-src 'none'; script-src 'wasm-unsafe-eval'";
 function contentSecurityPolicy(nonce) {
   return (
     `default-src 'none'; script-src 'self'; style-src 'self' 'nonce-${nonce}'; img-src 'self' data: blob:; ` +
@@ -48,7 +51,8 @@ export async function startProxy({ directory, upstream, port = 0, beforePage = a
       if (name === "index.html") await beforePage();
       const nonce = randomBytes(16).toString("hex");
       const text = await readFile(join(directory, name), "utf8");
-      response.writeHead(200, { "Content-Type": type, "Content-Security-Policy": contentSecurityPolicy(nonce) });
+      const policy = name === "index.html" ? contentSecurityPolicy(nonce) : ASSET_POLICY;
+      response.writeHead(200, { "Content-Type": type, "Content-Security-Policy": policy });
       response.end(name === "index.html" ? text.replaceAll("__NONCE__", nonce) : text);
     } catch (error) {
       response.writeHead(500, { "Content-Type": "text/plain" }).end(String(error));
