@@ -16,9 +16,13 @@
 namespace ballast::s3::console {
 namespace {
 
-constexpr absl::string_view kPassedHeaders[] = {"etag",          "last-modified",
-                                                "content-range", "accept-ranges",
-                                                "retry-after",   "x-tigris-fork-source-bucket"};
+constexpr absl::string_view kPassedHeaders[] = {"etag",
+                                                "last-modified",
+                                                "content-range",
+                                                "accept-ranges",
+                                                "retry-after",
+                                                "x-tigris-fork-source-bucket",
+                                                "x-minio-error-desc"};
 // No document format is among them: SVG and PDF can hold scripts.
 constexpr absl::string_view kPreviewTypes[] = {
     "image/png",  "image/jpeg", "image/gif",  "image/webp", "image/avif",  "image/bmp",

@@ -22,11 +22,14 @@
 #include "admin/console/object_headers.h"
 #include "admin/console/roles.h"
 #include "admin/message_json.h"
+#include "admin/methods/buckets/undo.h"
+#include "admin/methods/identity/effective_rights.h"
 #include "admin/service.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/protocol/request.h"
 #include "catalog/protocol/target.h"
 #include "catalog/protocol/xml.h"
+#include "client/object/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/ip_network.h"
 #include "common/base/printable.h"
@@ -130,6 +133,8 @@ struct Routes::Exchange {
 Routes::Routes(ConsoleOptions options, Endpoint& endpoint, client::Client& client)
     : options_(std::move(options)),
       endpoint_(endpoint),
+      client_(client),
+      archives_(endpoint.router()),
       logins_(endpoint.router().rights()),
       openid_(logins_, endpoint.router().rights(), client),
       admin_(client, absl::StrSplit(options_.cluster, ','), endpoint.router()) {}
@@ -142,10 +147,8 @@ void Routes::Handle(const Request& request, Response& response) {
   response.AddHeader("x-amz-request-id", id);
   response.FilterHeaders(AddIsolationHeaders);
   Exchange exchange{request, response, SplitTarget(request.target), id};
-  S3Error error;
-  if (const absl::Status status = Dispatch(exchange); !status.ok()) {
-    error = SendJsonError(status, response);
-  }
+  const absl::Status status = Dispatch(exchange);
+  const S3Error error = status.ok() ? S3Error() : SendJsonError(status, response);
   if (exchange.audited) return;
   if (exchange.operation.empty() && error.name == kAccessDenied.name) {
     exchange.operation = "ConsoleRequest";
@@ -163,6 +166,7 @@ void Routes::Handle(const Request& request, Response& response) {
   record.administrative = true;
   record.http_status = response.status();
   record.error = error.name;
+  if (error.http_status != 400) record.reason = status.message();  // that could quote the body
   record.sent_bytes = response.sent_body_bytes();
   record.peer = request.peer;
   record.user_agent = request.Get("user-agent");
@@ -204,6 +208,9 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   if (exchange.target.path == "/api/s3") return HandleS3(exchange);
   if (route == "GET /api/session") return SendSession(exchange);
   if (route == "GET /api/traffic") return HandleTraffic(exchange);
+  if (route == "GET /api/rights") return HandleRights(exchange);
+  if (route == "GET /api/zip" || route == "POST /api/zip")
+    return archives_.Handle(exchange.visitor.login, request, exchange.response);
   if (is_admin_call) return HandleAdmin(exchange, method);
   if (route == "POST /api/share") return HandleShare(exchange);
   if (route != "POST /api/logout") return absl::NotFoundError("there is no such route");
@@ -249,25 +256,27 @@ absl::Status Routes::SendSession(Exchange& exchange) const {
   const Visitor& visitor = exchange.visitor;
   const iam::Principal& principal = visitor.principal;
   const admin::Grant grant = admin::GrantOf(principal, exchange.request);
-  const auto may_call = [&grant](absl::string_view name) {
-    const absl::StatusOr<admin::Method> method = admin::Method::Named(name);
-    return method.ok() && admin::Authorize(*method, grant).ok();
-  };
-  return SendJson({{"access_key", visitor.login.access_key_id},
-                   {"account", visitor.principal.account},
-                   {"role", RoleName(RoleIn(exchange.request, principal))},
-                   {"csrf", visitor.login.csrf},
-                   {"version", VersionText()},
-                   {"s3_url", S3Url(exchange.request)},
-                   {"read_only", visitor.principal.read_only},
-                   {"buckets", visitor.principal.buckets},
-                   {"manages_keys", principal.manages_keys && !principal.narrowed()},
-                   {"may_trace", may_call("Trace")},
-                   {"may_read_log", may_call("FollowLog")},
-                   {"may_see_usage", may_call("ReportUsage")},
-                   {"openid_name", visitor.login.openid_name},
-                   {"directory_name", visitor.login.directory_name}},
-                  exchange.response);
+  nlohmann::json methods = nlohmann::json::object();
+  for (int i = 0; i < admin::Method::Service().method_count(); ++i) {
+    const admin::Method method(*admin::Method::Service().method(i));
+    if (const auto reach = admin::ReachOf(method, grant); reach.ok())
+      methods[method.name()] = *reach == admin::Reach::kOwnKeys ? "own" : "all";
+  }
+  return SendJson(
+      {{"access_key", visitor.login.access_key_id},
+       {"account", visitor.principal.account},
+       {"role", RoleName(RoleIn(exchange.request, principal))},
+       {"csrf", visitor.login.csrf},
+       {"version", VersionText()},
+       {"s3_url", S3Url(exchange.request)},
+       {"read_only", visitor.principal.read_only},
+       {"buckets", visitor.principal.buckets},
+       {"manages_keys", principal.manages_keys && !principal.narrowed()},
+       {"creates_buckets", MayCreateBuckets(principal, RealClock().WallNow(), grant.context)},
+       {"methods", methods},
+       {"openid_name", visitor.login.openid_name},
+       {"directory_name", visitor.login.directory_name}},
+      exchange.response);
 }
 
 std::string Routes::S3Url(const Request& request) const {
@@ -301,6 +310,33 @@ absl::Status Routes::HandleS3(Exchange& exchange) {
       });
   endpoint_.router().HandleAs(exchange.visitor.login.access_key_id, inner, exchange.response);
   return absl::OkStatus();
+}
+
+// What the pages offer in a bucket. A right counts if it applies to some of the keys.
+absl::Status Routes::HandleRights(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const Query query, ParseQuery(exchange.target.query));
+  ASSIGN_OR_RETURN(const Bucket bucket,
+                   endpoint_.router().buckets().FindCurrent(std::string(query.Get("bucket"))));
+  const iam::Principal& principal = exchange.visitor.principal;
+  const admin::Grant grant = admin::GrantOf(principal, exchange.request);
+  nlohmann::json rights = nlohmann::json::object();
+  for (const BucketRights& one :
+       EffectiveRights(principal, principal.policy == nullptr ? "" : principal.policy->text,
+                       {bucket}, RealClock().WallNow(), grant.context)) {
+    for (const std::string& word : one.everywhere) rights[word] = true;
+    for (const std::string& word : one.in_part) rights[word] = true;
+  }
+  const api::UndeleteRequest undelete;
+  const auto reach = admin::ReachOf(admin::Method::Of(undelete), grant);
+  if (reach.ok() && (*reach == admin::Reach::kStore ||
+                     (*reach == admin::Reach::kUsers
+                          ? admin::AuthorizeRequest(undelete, bucket.name, grant)
+                          : admin::AuthorizeOwnersUndo(grant, bucket, /*is_deleted=*/false))
+                         .ok())) {
+    ASSIGN_OR_RETURN(const auto history, client::History(client_).Get({bucket.name}));
+    rights["undo"] = nlohmann::json(admin::ToJson(admin::UndoStateOf(bucket, history[0])));
+  }
+  return SendJson(rights, exchange.response);
 }
 
 // The link has the rights of the key when it is used, so none are checked here.

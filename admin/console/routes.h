@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "admin/console/archives.h"
 #include "admin/console/console.h"
 #include "admin/console/logins.h"
 #include "admin/service.h"
@@ -35,6 +36,7 @@ class Routes {
   absl::Status HandleLogin(Exchange& exchange);
   absl::Status HandleCallback(Exchange& exchange);
   absl::Status HandleS3(Exchange& exchange);
+  absl::Status HandleRights(Exchange& exchange);
   absl::Status HandleShare(Exchange& exchange);
   absl::StatusOr<admin::Requester> RequesterFor(const admin::Method& method, Exchange& exchange);
   absl::Status HandleAdmin(Exchange& exchange, absl::string_view name);
@@ -45,6 +47,8 @@ class Routes {
 
   const ConsoleOptions options_;
   Endpoint& endpoint_;
+  client::Client& client_;
+  Archives archives_;
   Logins logins_;
   OpenIdLogins openid_;
   admin::Service admin_;

@@ -230,6 +230,28 @@ test("editing an event rule keeps what the form does not offer @full", async ({ 
   await expect(rowOf(page, "indexer")).toBeHidden();
 });
 
+test("the rule of a removed webhook is marked, and can be removed alone @full", async ({ page, api, store, open }) => {
+  const names = ["gone", "kept"];
+  for (const name of names) await store.ballast("webhook", "add", name, `${store.s3Url}/receiver`);
+  const rules = names.map(
+    (name) =>
+      `<QueueConfiguration><Queue>arn:aws:sqs:::${name}</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration>`,
+  );
+  await api.s3("PUT", "/orphaned");
+  await api.s3(
+    "PUT",
+    "/orphaned?notification",
+    `<NotificationConfiguration>${rules.join("")}</NotificationConfiguration>`,
+  );
+  await store.ballast("webhook", "remove", "gone", "--force");
+  await open("/buckets/orphaned/settings");
+  await expect(page.getByText("Target removed")).toHaveCount(1);
+  await press(page, "Remove the rules without a target");
+  await expect(page.getByText("Target removed")).toBeHidden();
+  expect((await (await api.s3("GET", "/orphaned?notification")).text()).match(/gone|kept/g)).toEqual(["kept"]);
+  await store.ballast("webhook", "remove", "kept", "--force");
+});
+
 test("a webhook is added and disabled, and a read-only key only sees it @full", async ({ page, store, open }) => {
   await open("/integrations");
   await press(page, "Add Webhook");

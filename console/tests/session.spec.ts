@@ -18,7 +18,7 @@ test("a wrong secret is refused, and the right one opens the requested page", as
   await expect(page.getByRole("alert")).toContainText(/key/i);
   await expect(navigation(page)).toHaveCount(0);
 
-  await page.getByLabel("Secret key").fill(rootKey.secret_key);
+  await page.getByLabel("Secret key").fill(`${rootKey.secret_key} `);
   await page.keyboard.press("Enter");
   await expect(page.getByRole("heading", { name: "Metadata" })).toBeVisible();
 

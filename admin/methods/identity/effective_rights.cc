@@ -73,8 +73,8 @@ void AddSampleKeys(const std::string& policy, const std::string& account,
   }
 }
 
-iam::Context PlainRequestContext(absl::Time now) {
-  iam::Context context = {{"aws:securetransport", {"false"}}};
+iam::Context PlainRequestContext(absl::Time now, iam::Context context) {
+  context.insert({"aws:securetransport", {"false"}});
   iam::AddTimeKeys(now, context);
   return context;
 }
@@ -109,8 +109,9 @@ BucketRights RightsIn(const iam::Principal& principal, const Bucket& bucket,
 
 std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
                                           const std::string& policy,
-                                          const std::vector<Bucket>& buckets, absl::Time now) {
-  const iam::Context context = PlainRequestContext(now);
+                                          const std::vector<Bucket>& buckets, absl::Time now,
+                                          const iam::Context& known) {
+  const iam::Context context = PlainRequestContext(now, known);
   std::set<std::string> keys = {kUnnamedKey};
   AddSampleKeys(policy, principal.account, keys);
   if (principal.key_policy != nullptr)
@@ -140,7 +141,7 @@ void AddRightsMessages(const iam::Principal& principal, const std::vector<Bucket
   }
 }
 
-bool MayCreateBuckets(const iam::Principal& principal, absl::Time now) {
+bool MayCreateBuckets(const iam::Principal& principal, absl::Time now, const iam::Context& known) {
   std::set<std::string> names = {kUnnamedKey};
   const auto add_names = [&](const iam::Policy& policy) {
     for (const std::string& resource : SampleResources(policy.text, principal.account)) {
@@ -148,11 +149,12 @@ bool MayCreateBuckets(const iam::Principal& principal, absl::Time now) {
     }
   };
   if (principal.policy != nullptr) add_names(*principal.policy);
+  if (principal.key_policy != nullptr) add_names(*principal.key_policy);
   for (const iam::AttachedPolicy& one : principal.attached) add_names(*one.policy);
   const iam::BucketAccess no_bucket;
   for (const std::string& name : names) {
     iam::AccessRequest request{principal, *iam::FindAction("s3:CreateBucket"), no_bucket, name};
-    request.context = PlainRequestContext(now);
+    request.context = PlainRequestContext(now, known);
     if (iam::Evaluate(std::move(request)).allowed) return true;
   }
   return false;

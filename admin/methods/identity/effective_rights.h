@@ -23,13 +23,15 @@ struct BucketRights {
 };
 
 // Leaves out the buckets in which it may do nothing. `policy` is the text of the user's policy. The
-// ACLs of single objects are not considered.
+// ACLs of single objects are not considered. `known` has the condition keys of a real request, if there is one.
 std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
                                           const std::string& policy,
-                                          const std::vector<Bucket>& buckets, absl::Time now);
+                                          const std::vector<Bucket>& buckets, absl::Time now,
+                                          const iam::Context& known = {});
 
 // Whether it may create a bucket of some name.
-bool MayCreateBuckets(const iam::Principal& principal, absl::Time now);
+bool MayCreateBuckets(const iam::Principal& principal, absl::Time now,
+                      const iam::Context& known = {});
 
 // Whether anonymous clients may do something in it, possibly under a condition.
 bool IsPublicBucket(const Bucket& bucket, absl::Time now);

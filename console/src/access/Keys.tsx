@@ -2,7 +2,7 @@
 
 import { ActionIcon, Badge, Button, Group, Table, Text } from "@mantine/core";
 import { IconPencil, IconPlayerPause, IconPlayerPlay, IconPlus, IconTrash } from "@tabler/icons-react";
-import { saveAdmin, useSession } from "../api";
+import { saveAdmin, useSees, useSession } from "../api";
 import type { AccessKey } from "../api/admin_types";
 import { ErrorAlert, formatTime, PageHeader, Panel } from "../ui";
 import { openCreateKey } from "./CreateKey";
@@ -28,13 +28,20 @@ export function OwnKeysPage() {
 export function Keys() {
   const { role, account, access_key: ownId, manages_keys } = useSession();
   const isStore = useIsStore();
-  const keys = useKeys(role === "user" ? account : undefined);
-  const labels = new Map(useUsers().data?.map((user) => [user.name, labelOf(user)]));
-  const ownerOf = ({ user }: AccessKey) => user && (labels.get(user) ?? user);
+  const keys = useKeys();
+  const seesAll = useSees("ListKeys");
+  const users = new Map(useUsers().data?.map((user) => [user.name, user]));
+  const ownerOf = ({ user = "" }: AccessKey) => {
+    const known = users.get(user);
+    return known ? labelOf(known) : user || undefined;
+  };
   const creates = role === "admin" || manages_keys === true;
   const enabling = useAccessChange((key: AccessKey) => saveAdmin("UpdateKey", key, { id: key.id, disabled: false }));
-  const mayChange = ({ user }: AccessKey) =>
-    role === "admin" ? isStore || user !== undefined : creates && user === account;
+  const mayChange = ({ id, user }: AccessKey) =>
+    role === "admin" ? isStore || user !== undefined : creates && user === account && id !== user;
+  // A user's key cannot change itself, and no key could enable itself again.
+  const isOffered = (action: string, { id }: AccessKey) =>
+    id !== ownId || action === "Remove" || (action === "Edit" && role === "admin");
 
   const actions = (key: AccessKey) =>
     [
@@ -43,19 +50,21 @@ export function Keys() {
         ? { label: "Enable", Icon: IconPlayerPlay, color: "gray", run: enabling.mutate }
         : { label: "Disable", Icon: IconPlayerPause, color: "gray", run: openDisableKey },
       { label: "Remove", Icon: IconTrash, color: "red", run: openRemoveKey },
-    ].map(({ label, Icon, color, run }) => (
-      <ActionIcon
-        key={label}
-        variant="subtle"
-        color={color}
-        title={label}
-        disabled={enabling.isPending && enabling.variables.id === key.id}
-        aria-label={`${label} ${key.id}`}
-        onClick={() => run(key)}
-      >
-        <Icon size={16} />
-      </ActionIcon>
-    ));
+    ]
+      .filter(({ label }) => isOffered(label, key))
+      .map(({ label, Icon, color, run }) => (
+        <ActionIcon
+          key={label}
+          variant="subtle"
+          color={color}
+          title={label}
+          disabled={enabling.isPending && enabling.variables.id === key.id}
+          aria-label={`${label} ${key.id}`}
+          onClick={() => run(key)}
+        >
+          <Icon size={16} />
+        </ActionIcon>
+      ));
 
   const row = (key: AccessKey) => (
     <Table.Tr key={key.id}>
@@ -67,17 +76,13 @@ export function Keys() {
           {key.id === ownId && <Badge>This session</Badge>}
         </Group>
         <Text size="xs" c="dimmed">
-          {[
-            role !== "user" && (ownerOf(key) ?? `${STORE_ACCOUNT} (the store's own account)`),
-            key.name,
-            key.description,
-          ]
+          {[seesAll && (ownerOf(key) ?? `${STORE_ACCOUNT} (the store's own account)`), key.name, key.description]
             .filter(Boolean)
             .join(" · ")}
         </Text>
       </Table.Td>
       <Table.Td>
-        <Limits accessKey={key} />
+        {users.get(key.user ?? "")?.disabled ? <Badge color="red">User disabled</Badge> : <Limits accessKey={key} />}
       </Table.Td>
       <Table.Td c="dimmed" visibleFrom="sm">
         {formatTime(key.created_unix_ms)}
@@ -103,7 +108,7 @@ export function Keys() {
   );
   return (
     <Panel title="Access keys" aside={creates && create}>
-      {role !== "user" && !isStore && (
+      {seesAll && !isStore && (
         <Text size="sm" c="dimmed" mb="sm">
           Only the store's own account can see and change its own keys.
         </Text>
@@ -120,7 +125,7 @@ export function Keys() {
               <Table aria-label="Access keys" style={{ overflowWrap: "anywhere" }}>
                 <Table.Thead>
                   <Table.Tr>
-                    <Table.Th>{role === "user" ? "Key" : "Key and account"}</Table.Th>
+                    <Table.Th>{seesAll ? "Key and account" : "Key"}</Table.Th>
                     <Table.Th miw={104}>Limits</Table.Th>
                     <Table.Th visibleFrom="sm">Created</Table.Th>
                     <Table.Th visibleFrom="sm">Expires</Table.Th>

@@ -23,8 +23,8 @@ export const openRemoveKey = opener("Remove");
 
 function RevokeKey({ stored, action }: { stored: AccessKey; action: Action }) {
   const { id } = stored;
-  const { role, account, access_key: ownId } = useSession();
-  const keys = useKeys(role === "user" ? account : undefined).data ?? [];
+  const { access_key: ownId } = useSession();
+  const keys = useKeys().data ?? [];
   const created = keys.filter((key) => key.creators?.names.includes(id) && !key.disabled && key.id !== ownId);
   const [withCreated, setWithCreated] = useInputState(true);
   const revoke = useAccessChange(async () => {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { callAdmin, useSession } from "../api";
+import { callAdmin, useSees, useSession } from "../api";
 import type { User } from "../api/admin_types";
 import { listBuckets } from "../s3/buckets";
 
@@ -34,12 +34,14 @@ export function useUsers() {
   return useQuery({
     queryKey: [ACCESS, "users"],
     queryFn: async () => (await callAdmin("ListUsers", { omit_rights: true })).users,
-    enabled: useSession().role !== "user",
+    enabled: useSees("ListUsers"),
   });
 }
 
-/** All keys, or those of one user. */
-export function useKeys(user?: string) {
+/** All keys if the session may see them, and otherwise those of its account. */
+export function useKeys() {
+  const { account } = useSession();
+  const user = useSees("ListKeys") ? undefined : account;
   return useQuery({
     queryKey: [ACCESS, "keys", user],
     queryFn: async () => (await callAdmin("ListKeys", { user, omit_rights: true, with_creators: true })).keys,

@@ -11,15 +11,15 @@ import { Log } from "./Log";
 import { Requests } from "./Requests";
 
 const TABS = [
-  { path: "requests", label: "Requests", right: "may_trace", Icon: IconArrowsExchange, Page: Requests },
-  { path: "log", label: "Log", right: "may_read_log", Icon: IconFileText, Page: Log },
+  { path: "requests", label: "Requests", right: "Trace", Icon: IconArrowsExchange, Page: Requests },
+  { path: "log", label: "Log", right: "FollowLog", Icon: IconFileText, Page: Log },
 ] as const;
 
 export function ActivityPage() {
   const session = useSession();
   const navigate = useNavigate();
   const tab = useParams()["*"];
-  const tabs = TABS.filter(({ right }) => session[right]);
+  const tabs = TABS.filter(({ right }) => session.methods[right]);
   if (!tabs.some(({ path }) => path === tab)) return <Navigate to={`/activity/${tabs[0]?.path}`} replace />;
   return (
     <>

@@ -28,10 +28,17 @@ function pathOf({ bucket, key }: TraceResponse): string {
   return key ? `${bucket}/${key}` : bucket;
 }
 
+/** The account is known only once the key has been accepted. */
+function callerOf({ account, access_key, error }: TraceResponse): string {
+  if (error === "SignatureDoesNotMatch") return "wrong signature";
+  return account || access_key || (error ? "not authenticated" : "anonymous");
+}
+
 function factsOf(request: TraceResponse): Record<string, string> {
   const facts = {
     Operation: request.operation,
     Status: `${request.status} ${request.error}`.trim(),
+    Reason: request.reason,
     Path: pathOf(request),
     Version: request.version_id,
     Detail: request.detail,
@@ -52,10 +59,11 @@ function factsOf(request: TraceResponse): Record<string, string> {
 function Row({ request, onOpen }: { request: TraceResponse; onOpen: () => void }) {
   const { status, error, received_bytes, sent_bytes } = request;
   const unixMs = Date.parse(request.time);
+  const [day, time] = localTime(unixMs).split("T");
   return (
     <button type="button" className="plain request" onClick={onOpen}>
       <time>
-        {localTime(unixMs).slice(11)} {zoneName(unixMs)}
+        {day !== localTime(Date.now()).slice(0, 10) && day} {time} {zoneName(unixMs)}
       </time>
       <span className="request-status" data-level={status >= 400 && status < 500 ? "WARNING" : error && "ERROR"}>
         {status}
@@ -65,11 +73,12 @@ function Row({ request, onOpen }: { request: TraceResponse; onOpen: () => void }
         {visibleName(pathOf(request))} <span className="row-dimmed">{error}</span>
       </span>
       <span className="request-account">
-        {visibleName(request.account || "anonymous")}
+        {visibleName(callerOf(request))}
         {request.node && ` on ${request.node}`}
       </span>
       <span className="request-size">{formatBytes(received_bytes + sent_bytes)}</span>
       <span className="request-duration">{durationText(request.duration_us)}</span>
+      {request.reason && status !== 404 && <span className="request-reason">{visibleName(request.reason)}</span>}
     </button>
   );
 }
@@ -80,7 +89,15 @@ export function Requests() {
   const [slowerMs, setSlowerMs] = useInputState("0");
   const [errors, setErrors] = useInputState(false);
   const [opened, setOpened] = useState<TraceResponse>();
-  const feed = useFeed("Trace", { bucket, prefix, errors, slower_than_ms: Number(slowerMs) });
+  const feed = useFeed(
+    "Trace",
+    { bucket, prefix, errors, slower_than_ms: Number(slowerMs), recent: true },
+    (line) =>
+      (!bucket || line.bucket === bucket) &&
+      line.key.startsWith(prefix) &&
+      (!errors || line.status >= 400 || line.error !== "") &&
+      line.duration_us >= 1000 * Number(slowerMs),
+  );
   return (
     <>
       <SimpleGrid cols={{ base: 2, sm: 4 }} spacing="xs" mb="sm" maw={860} style={{ alignItems: "center" }}>
@@ -102,7 +119,7 @@ export function Requests() {
       <FeedView
         feed={feed}
         noun="request"
-        hint="Requests appear here as they finish, while this page is open."
+        hint="Requests appear here as they finish. Each server also keeps its last refused requests until it restarts."
         textOf={(request) => Object.values(factsOf(request)).join(" ")}
         row={(request) => <Row request={request} onOpen={() => setOpened(request)} />}
       />

@@ -22,23 +22,21 @@ export interface FeedState<Line> {
   lost: number;
 }
 
-/** The newest lines of a trace or a log, in bounded memory. */
+/** The newest lines of a trace or a log, in bounded memory. A stream repeats earlier lines when it reconnects. */
 export class Feed<Line extends FeedLine> {
   private readonly lines = new Map<string, Line>();
   private readonly nodes = new Map<string, string>();
   private lost = 0;
-  private received = 0;
-
-  /** A stream that `replays` sends earlier lines again when it reconnects, so they are merged by time. */
-  constructor(private readonly replays: boolean) {}
+  /** The lines that the state has. Others are kept apart, so that a filter neither erases nor is crowded out by them. */
+  matches: (line: Line) => boolean = () => true;
 
   add(line: Line) {
     if (line.node) this.nodes.set(line.node, line.node_error);
     if (line.event === "lines_lost") this.lost += line.count ?? 0;
     else if (Date.parse(line.time) && !HIDDEN_OPERATIONS.includes(line.operation ?? ""))
-      this.lines.set(this.replays ? JSON.stringify(line) : String(this.received++), line);
+      this.lines.set(JSON.stringify(line), line);
     // The timers of a hidden page can rest for minutes.
-    if (this.lines.size >= 2 * LINES_KEPT) this.trim();
+    if (this.lines.size >= 3 * LINES_KEPT) this.trim();
   }
 
   state(): FeedState<Line> {
@@ -46,9 +44,11 @@ export class Feed<Line extends FeedLine> {
   }
 
   private trim() {
-    const lines = [...this.lines].map(([id, line]) => ({ id, line })).reverse();
-    if (this.replays) lines.sort((a, b) => Date.parse(b.line.time) - Date.parse(a.line.time));
-    for (const { id } of lines.splice(LINES_KEPT)) this.lines.delete(id);
+    const all = [...this.lines].map(([id, line]) => ({ id, line })).reverse();
+    all.sort((a, b) => Date.parse(b.line.time) - Date.parse(a.line.time));
+    const lines = all.filter(({ line }) => this.matches(line));
+    const others = all.filter(({ line }) => !this.matches(line));
+    for (const { id } of [...lines.splice(LINES_KEPT), ...others.slice(LINES_KEPT)]) this.lines.delete(id);
     return lines;
   }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { useEffect, useState } from "react";
+import { useEffect, useEffectEvent, useState } from "react";
 import { ApiError, streamAdmin } from "../api";
 import type { AdminRequest, AdminResponse } from "../api/admin_types";
 import { Feed, type FeedState } from "./feed";
@@ -14,14 +14,22 @@ export interface LiveFeed<Line> extends FeedState<Line> {
   error?: unknown;
 }
 
-/** Follows all nodes, and reconnects unless it is refused. Another request starts with an empty list. */
-export function useFeed<M extends "Trace" | "FollowLog">(method: M, request: AdminRequest<M>) {
+/** Follows all nodes, and reconnects unless it is refused. `matches` is the filter that `request` sets at the server. */
+export function useFeed<M extends "Trace" | "FollowLog">(
+  method: M,
+  request: AdminRequest<M>,
+  matches: (line: AdminResponse<M>) => boolean = () => true,
+) {
   type State = LiveFeed<AdminResponse<M>>;
   const [state, setState] = useState<State>({ lines: [], nodes: {}, lost: 0, connection: "Connecting" });
   const json = JSON.stringify({ ...request, all_nodes: true });
+  const [feed] = useState(() => new Feed<AdminResponse<M>>());
+  const applyFilter = useEffectEvent(() => {
+    feed.matches = matches;
+  });
   useEffect(() => {
     const closed = new AbortController();
-    const feed = new Feed<AdminResponse<M>>(method === "FollowLog");
+    applyFilter();
     let unrendered: Pick<State, "connection" | "error"> | undefined = { connection: "Connecting" };
     const render = () => {
       if (unrendered) setState({ ...feed.state(), ...unrendered });
@@ -53,6 +61,6 @@ export function useFeed<M extends "Trace" | "FollowLog">(method: M, request: Adm
       closed.abort();
       clearInterval(timer);
     };
-  }, [method, json]);
+  }, [method, json, feed]);
   return state;
 }

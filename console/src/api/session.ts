@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { createContext, useContext } from "react";
+import type { StreamingMethod, UnaryMethod } from "./admin_types";
 
 export interface Session {
   access_key: string;
@@ -18,9 +19,15 @@ export interface Session {
   buckets: string[];
   /** Whether the account is a user who may create and change keys of their own. */
   manages_keys?: boolean;
-  may_trace: boolean;
-  may_read_log: boolean;
-  may_see_usage: boolean;
+  /** Whether it may create a bucket of some name. */
+  creates_buckets: boolean;
+  /** The admin methods that it may call; with "own", only for what belongs to its account. */
+  methods: Partial<Record<UnaryMethod | StreamingMethod, "own" | "all">>;
+}
+
+/** Whether the pages show what a method says about the whole store. A policy can allow only some of the methods. */
+export function sees({ role, methods }: Session, method: keyof Session["methods"]): boolean {
+  return role !== "user" && methods[method] === "all";
 }
 
 export const SessionContext = createContext<Session | null>(null);
@@ -30,4 +37,8 @@ export function useSession(): Session {
   const session = useContext(SessionContext);
   if (!session) throw new Error("useSession() needs a session");
   return session;
+}
+
+export function useSees(method: keyof Session["methods"]): boolean {
+  return sees(useSession(), method);
 }

@@ -6,7 +6,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
 import { Loaded } from "../access/forms/Loaded";
-import { useSession } from "../api";
+import { sees, useSession } from "../api";
 import type { Bucket as Usage } from "../api/admin_types";
 import { type Bucket, listBuckets } from "../s3/buckets";
 import { isDenied } from "../s3/error";
@@ -42,7 +42,7 @@ export function BucketList() {
   const count = buckets.data?.filter((bucket) => !bucket.viewOf).length;
   const usedBytes = usage.data?.reduce((sum, one) => sum + one.used_bytes, 0);
   const summary = [count !== undefined && formatCount(count, "bucket"), usedBytes && formatBytes(usedBytes)];
-  const isUser = session.role === "user";
+  const isUser = !sees(session, "ListBuckets");
   return (
     <>
       <PageHeader title="Buckets" description={summary.filter(Boolean).join(" · ")}>
@@ -55,7 +55,7 @@ export function BucketList() {
             onChange={(event) => setFilter(event.target.value)}
           />
         )}
-        {!session.read_only && session.buckets.length === 0 && (
+        {session.creates_buckets && (
           <Button leftSection={<IconPlus size={16} />} onClick={openCreateBucket}>
             Create bucket
           </Button>
@@ -67,7 +67,8 @@ export function BucketList() {
           <Paper withBorder>
             {all.length + orphans.length === 0 ? (
               <Empty icon={<IconBucket />} title="No buckets">
-                {isUser ? "Your access key may not list any whole bucket." : "Create a bucket to store objects in."}
+                {session.creates_buckets && "Create a bucket to store objects in. "}
+                {isUser && "Your access key may not list any whole bucket."}
               </Empty>
             ) : (
               <BucketTable

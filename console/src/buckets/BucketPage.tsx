@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Anchor, Button, Group, Tabs, Text, useMatches } from "@mantine/core";
-import { IconFiles, IconGitFork, IconRestore, IconSettings } from "@tabler/icons-react";
+import { IconBucketOff, IconFiles, IconGitFork, IconRestore, IconSettings } from "@tabler/icons-react";
 import { Link, useNavigate, useParams, useSearchParams } from "react-router";
 import { useSession } from "../api";
+import { hasStatus } from "../s3/error";
 import { formatBytes, PageHeader } from "../ui";
 import { Browser } from "./browse/Browser";
+import { Empty } from "./Empty";
 import { openCreateFork } from "./history/CreateFork";
 import { ForkBanner } from "./history/Forks";
 import { ViewPage } from "./history/ViewPage";
 import { useMoment } from "./history/views";
 import { Name } from "./Name";
 import { type BucketTab, placeOf, tabPath } from "./paths";
-import { useFork, useUsage } from "./queries";
+import { useFork, useOrigin, useUsage } from "./queries";
 import { Settings } from "./settings/Settings";
 import { FeatureBadges, objectsText } from "./UsageParts";
 import { DeletedTab } from "./undo/DeletedTab";
@@ -27,6 +29,7 @@ export function BucketPage({ tab }: { tab: BucketTab }) {
   const { bucket = "" } = useParams();
   const moment = useMoment(bucket);
   const fork = useFork(bucket);
+  const missing = hasStatus(useOrigin(bucket).error, 404);
   const title = (
     <>
       <Anchor component={Link} to="/buckets" inherit c="dimmed" fw={400}>
@@ -40,10 +43,14 @@ export function BucketPage({ tab }: { tab: BucketTab }) {
   );
   return (
     <>
-      <PageHeader title={title}>{!moment && <Summary bucket={bucket} />}</PageHeader>
+      <PageHeader title={title}>{!moment && !missing && <Summary bucket={bucket} />}</PageHeader>
       {fork && <ForkBanner fork={fork} />}
       {moment ? (
         <ViewPage key={bucket} name={bucket} moment={moment} />
+      ) : missing ? (
+        <Empty icon={<IconBucketOff />} title="This bucket does not exist">
+          A deleted bucket can be restored within its undo window, on the page “Deleted data”.
+        </Empty>
       ) : (
         <BucketTabs key={bucket} bucket={bucket} tab={tab} />
       )}

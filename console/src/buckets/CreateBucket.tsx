@@ -18,7 +18,8 @@ export function openCreateBucket() {
 
 function CreateBucket() {
   const navigate = useNavigate();
-  const [name, setName] = useState("");
+  const [typed, setName] = useState("");
+  const name = typed.trim();
   const [versioning, setVersioning] = useState(false);
   const [lock, setLock] = useState(false);
   const create = useChange(async () => {
@@ -42,7 +43,7 @@ function CreateBucket() {
         required
         data-autofocus
         autoCapitalize="none"
-        value={name}
+        value={typed}
         onChange={(event) => setName(event.target.value)}
       />
       <Checkbox

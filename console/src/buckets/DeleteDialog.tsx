@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Alert, Button, Checkbox, Group, List, Stack, Text, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group, Stack, Text, TextInput } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
-import { useEffect, useState } from "react";
+import { useState } from "react";
 import { deleteSelection, type Refusal, type Selection } from "../s3/deletion";
-import { ErrorAlert, formatCount } from "../ui";
-import { Name } from "./Name";
+import { ErrorAlert, formatCount, useClosed } from "../ui";
 import { useChange, useVersioning } from "./queries";
+import { LISTED_MAX, Refusals, Targets } from "./SelectionParts";
 import { useUndoNotice } from "./undo/window";
-
-const LISTED_MAX = 6;
 
 interface Props {
   bucket: string;
@@ -30,8 +28,7 @@ function DeleteDialog({ bucket, selection, onDeleted }: Props) {
   const [allVersions, setAllVersions] = useState(selection.onlyDeleted ?? false);
   const [typed, setTyped] = useState("");
   const [progress, setProgress] = useState({ deleted: 0, refused: 0, examples: [] as Refusal[] });
-  const [closed] = useState(() => new AbortController());
-  useEffect(() => () => closed.abort(), [closed]);
+  const closed = useClosed();
   const noun = allVersions ? "version" : "object";
 
   const run = useChange(async () => {
@@ -43,11 +40,11 @@ function DeleteDialog({ bucket, selection, onDeleted }: Props) {
       setProgress(total);
     };
     try {
-      await deleteSelection(bucket, selection, { allVersions, signal: closed.signal, onBatch });
+      await deleteSelection(bucket, selection, { allVersions, signal: closed, onBatch });
     } finally {
-      if (closed.signal.aborted) notifications.show({ message: `Stopped after ${formatCount(total.deleted, noun)}` });
+      if (closed.aborted) notifications.show({ message: `Stopped after ${formatCount(total.deleted, noun)}` });
     }
-    if (total.refused > 0 || closed.signal.aborted) return;
+    if (total.refused > 0 || closed.aborted) return;
     notifications.show({ message: `Deleted ${formatCount(total.deleted, noun)}` });
     modals.closeAll();
     onDeleted?.();
@@ -75,15 +72,7 @@ function DeleteDialog({ bucket, selection, onDeleted }: Props) {
       {wholeBucket && (
         <TextInput label="Type the bucket's name to confirm" value={typed} onChange={(e) => setTyped(e.target.value)} />
       )}
-      {progress.refused > 0 && (
-        <Alert color="red" title={`${formatCount(progress.refused, noun)} could not be deleted`}>
-          {progress.examples.map(({ key, message }, index) => (
-            <div key={index}>
-              <Name>{key}</Name>: {message}
-            </div>
-          ))}
-        </Alert>
-      )}
+      <Refusals title={`${formatCount(progress.refused, noun)} could not be deleted`} refusals={progress.examples} />
       <ErrorAlert error={run.error} />
       <Group justify="flex-end" gap="xs">
         <Text size="sm" c="dimmed" mr="auto" role="status">
@@ -102,22 +91,5 @@ function DeleteDialog({ bucket, selection, onDeleted }: Props) {
         </Button>
       </Group>
     </Stack>
-  );
-}
-
-function Targets({ bucket, selection: { prefixes, keys } }: Props) {
-  const names = [...prefixes, ...keys];
-  return (
-    <List size="sm">
-      {names.slice(0, LISTED_MAX).map((name, index) => (
-        <List.Item key={name}>
-          {index < prefixes.length && "Everything in "}
-          <b>
-            <Name>{name || bucket}</Name>
-          </b>
-        </List.Item>
-      ))}
-      {names.length > LISTED_MAX && <List.Item>and {formatCount(names.length - LISTED_MAX)} more</List.Item>}
-    </List>
   );
 }

@@ -5,6 +5,11 @@
 export interface Place {
   /** A directory, followed by the start of a name to search for. */
   prefix?: string;
+  /** A part of the names to find in and below the directory. */
+  search?: string;
+  /** The number of the listing's page, and the token that it starts at. Both are absent for the first. */
+  page?: string;
+  after?: string;
   /** The key whose details are open. */
   object?: string;
   version?: string;
@@ -13,6 +18,9 @@ export interface Place {
 export function placeOf(query: URLSearchParams): Place {
   return {
     prefix: query.get("prefix") ?? "",
+    search: query.get("search") || undefined,
+    page: query.get("page") || undefined,
+    after: query.get("after") || undefined,
     object: query.get("object") || undefined,
     version: query.get("version") || undefined,
   };
@@ -33,4 +41,16 @@ export function bucketPath(bucket: string, place: Place = {}): string {
 /** Up to and including the last slash. */
 export function directoryOf(key: string): string {
   return key.slice(0, key.lastIndexOf("/") + 1);
+}
+
+/** The last part of an object's key, or of a directory's with its slash. */
+export function nameOf(key: string): string {
+  return key.slice(directoryOf(key.slice(0, -1)).length);
+}
+
+/** The directory that a user means by this text: with the final slash, and empty for the top. */
+export function typedDirectory(text: string): string {
+  // One that is complete may come from a listing, where spaces count.
+  const path = text.endsWith("/") ? text : text.trim().replace(/\/?$/, "/");
+  return path.replace(/^\/+/, "");
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { type QueryClient, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { callAdmin, useSession } from "../api";
-import type { Fork } from "../api/admin_types";
+import { apiJson, callAdmin, useSees, useSession } from "../api";
+import type { Fork, UndoState } from "../api/admin_types";
 import { getOrigin, getVersioning } from "../s3/buckets";
+import { hasStatus } from "../s3/error";
 import { getBucketLock } from "../s3/lock";
 
 /** The first element of every query key of these pages. */
@@ -24,7 +25,7 @@ export function useUsage(bucket?: string) {
   return useQuery({
     queryKey: [BUCKETS, bucket, "usage"],
     queryFn: async () => (await callAdmin("ListBuckets", { bucket })).buckets,
-    enabled: useSession().role !== "user",
+    enabled: useSees("ListBuckets"),
   });
 }
 
@@ -33,8 +34,28 @@ export function useViews() {
   return useQuery({
     queryKey: [BUCKETS, undefined, "views"],
     queryFn: async () => (await callAdmin("ListViews")).views,
-    enabled: useSession().role !== "user",
+    enabled: useSees("ListViews"),
   });
+}
+
+interface Rights {
+  write?: boolean;
+  delete?: boolean;
+  /** Only if it may restore what the undo window keeps. */
+  undo?: UndoState;
+}
+
+/** What the session may do to at least some objects of a bucket. If that is unknown, the server decides. */
+export function useRights(bucket: string): Rights & { isLoading: boolean } {
+  const { role, read_only } = useSession();
+  const { data, error, isLoading } = useQuery({
+    queryKey: [BUCKETS, bucket, "rights"],
+    queryFn: () => apiJson<Rights>(`api/rights?bucket=${encodeURIComponent(bucket)}`),
+    enabled: !read_only,
+  });
+  if (read_only || hasStatus(error, 404)) return { isLoading };
+  const assumed = role === "admin" || error !== null;
+  return { ...(data ?? { write: assumed, delete: assumed }), isLoading };
 }
 
 export function useOrigin(name: string) {

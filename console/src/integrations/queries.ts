@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { callAdmin, useSession } from "../api";
+import { callAdmin, useSees } from "../api";
 import { useLiveCall } from "../cluster/queries";
 
 const INTEGRATIONS = "integrations";
@@ -20,7 +20,7 @@ export function useTargetArns() {
   return useQuery({
     queryKey: [INTEGRATIONS, "targets"],
     queryFn: async () => (await callAdmin("ListWebhooks")).webhooks.map(({ arn }) => arn),
-    enabled: useSession().role !== "user",
+    enabled: useSees("ListWebhooks"),
   });
 }
 
@@ -30,7 +30,7 @@ export function useKmsKeys() {
     queryKey: [INTEGRATIONS, "keys"],
     queryFn: async () => (await callAdmin("ListKmsKeys")).keys,
     refetchInterval: 10_000,
-    enabled: useSession().role !== "user",
+    enabled: useSees("ListKmsKeys"),
   });
 }
 

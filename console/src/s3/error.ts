@@ -22,27 +22,46 @@ function details(status: number, body: string): [code: string, message: string] 
   }
 }
 
-export function errorOfResponse(status: number, body: string): ApiError {
+export function errorOfResponse(status: number, body: string, knownMessage?: string): ApiError {
   const [code, message] = details(status, body);
-  return new ApiError(status, code, describeError(code, message));
+  return new ApiError(status, code, describeError(code, knownMessage ?? message));
 }
 
 export function describeError(code: string, message: string): string {
   return message ? withoutFlags(message.charAt(0).toUpperCase() + message.slice(1)) : code;
 }
 
+export function hasStatus(error: unknown, ...statuses: number[]): boolean {
+  return error instanceof ApiError && statuses.includes(error.status);
+}
+
 export function isDenied(error: unknown): boolean {
-  return error instanceof ApiError && error.status === 403;
+  return hasStatus(error, 403);
 }
 
 /** Whether the same request may succeed later. */
 export function isTransient(error: unknown): boolean {
-  return error instanceof ApiError && [0, 500, 502, 503, 504].includes(error.status);
+  return hasStatus(error, 0, 500, 502, 503, 504);
 }
 
 /** The same, but it may take another login. */
 export function isInterruption(error: unknown): boolean {
-  return isTransient(error) || (error instanceof ApiError && error.status === 401);
+  return isTransient(error) || hasStatus(error, 401);
+}
+
+const RETRY_DELAYS_MS = [500, 2000];
+
+/** Repeats a request a few times while its failure is transient. */
+export async function retrying<T>(send: () => Promise<T>): Promise<T> {
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await send();
+    } catch (error) {
+      const delayMs = RETRY_DELAYS_MS[attempt];
+      if (delayMs === undefined || !isTransient(error)) throw error;
+      await new Promise((resolve) => setTimeout(resolve, delayMs));
+    }
+  }
 }
 
 /** Resolves to undefined if `request` fails with `code`, which is how S3 reports an absent setting. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { requestXml } from "./request";
+import { request, rootIn } from "./request";
 import type { Query } from "./target";
 import { children, text } from "./xml";
 
@@ -13,6 +13,12 @@ export interface Entry {
   versionId?: string;
   isLatest: boolean;
   isDeleteMarker: boolean;
+}
+
+/** A directory if it has no entry. */
+export interface Row {
+  key: string;
+  entry?: Entry;
 }
 
 export interface Page {
@@ -32,6 +38,8 @@ export interface ListOptions {
   /** The `next` of the previous page. */
   after?: Query;
   signal?: AbortSignal;
+  /** Sees the key of each current object in order, and decides whether the page has its entry. */
+  keep?: (key: string) => boolean;
 }
 
 function nameOf(parent: Element, name: string): string {
@@ -56,12 +64,20 @@ function nextOf(root: Element, versions: boolean): Query | undefined {
     : { "continuation-token": text(root, "NextContinuationToken") };
 }
 
+// Parsing takes far longer than this search. Keys are percent-encoded, so they have no markup.
+function withoutDropped(xml: string, keep: (key: string) => boolean): string {
+  return xml.replace(/<Contents><Key>([^<]*)<.*?<\/Contents>/g, (all, key) =>
+    keep(decodeURIComponent(key)) ? all : "",
+  );
+}
+
 /** Makes one request, however large the bucket is. */
 export async function listPage(options: ListOptions): Promise<Page> {
-  const { bucket, prefix, delimiter, versions = false, limit, after, signal } = options;
+  const { bucket, prefix, delimiter, versions = false, limit, after, signal, keep } = options;
   const kind = versions ? { versions: "" } : { "list-type": "2" };
   const query = { ...kind, prefix, delimiter, "max-keys": String(limit), "encoding-type": "url", ...after };
-  const root = await requestXml("GET", { bucket }, { query, signal });
+  const xml = await (await request("GET", { bucket }, { query, signal })).text();
+  const root = rootIn(keep ? withoutDropped(xml, keep) : xml);
   return {
     prefixes: children(root, "CommonPrefixes").map((common) => nameOf(common, "Prefix")),
     entries: [...root.children]
@@ -69,6 +85,13 @@ export async function listPage(options: ListOptions): Promise<Page> {
       .map(entryOf),
     next: nextOf(root, versions),
   };
+}
+
+/** The present state of the object `key`, or of the directory if it ends with a slash. Absent if there is none. */
+export async function findRow(bucket: string, key: string): Promise<Row | undefined> {
+  const [entry] = (await listPage({ bucket, prefix: key, limit: 1 })).entries;
+  if (key.endsWith("/")) return entry && { key };
+  return entry?.key === key ? { key, entry } : undefined;
 }
 
 /** A page of the versions of exactly `key`. They precede those of all longer keys with that prefix. */

@@ -10,6 +10,12 @@ export interface EventRule {
   suffix: string;
 }
 
+/** The same text for all forms of one target's ARN. */
+export function targetOfArn(arn: string): string {
+  const [, partition, , , id, last] = arn.split(":");
+  return partition === "aws" ? `webhook:${last}` : `${last}:${id}`;
+}
+
 function filterIn(key: Element | undefined, name: string): Element | undefined {
   return children(key, "FilterRule").find((one) => text(one, "Name").trim().toLowerCase() === name);
 }

@@ -51,17 +51,32 @@ export async function readStart(object: ObjectRef, bytes: number): Promise<Uint8
 }
 
 /** For an image or media element. S3 ignores the ETag; it keeps the browser from showing replaced content. */
-export function inlineUrl(object: ObjectRef, etag: string): string {
-  return `${urlOf(object, { etag })}&inline=1`;
+export function inlineUrl(object: ObjectRef, etag: string, type: string): string {
+  return `${urlOf(object, { etag, "response-content-type": type })}&inline=1`;
 }
 
 /** The browser streams the object to a file. It would not say why that fails, so HEAD checks first. */
 export async function downloadObject(object: ObjectRef): Promise<void> {
   await request("HEAD", object);
+  saveAs(urlOf(object), object.key.slice(object.key.lastIndexOf("/") + 1));
+}
+
+export function saveAs(url: string, name: string) {
   const link = document.createElement("a");
-  link.href = urlOf(object);
-  link.download = object.key.slice(object.key.lastIndexOf("/") + 1);
+  link.href = url;
+  link.download = name;
   link.click();
+}
+
+/** An empty object keeps a directory that has no other. */
+export async function createDirectory(directory: ObjectRef): Promise<void> {
+  await request("PUT", directory, { headers: { "If-None-Match": "*" } });
+}
+
+/** The headers that make a copy of `source` as it is stored. It gets no encryption or class unless it asks for them. */
+export function copyHeaders(source: ObjectRef, stored: Headers): Record<string, string> {
+  const kept = [...stored].filter(([name]) => name.startsWith(ENCRYPTION_HEADER) || name === "x-amz-storage-class");
+  return { "x-amz-copy-source": targetOf(source), ...Object.fromEntries(kept) };
 }
 
 export async function deleteObject(object: ObjectRef, bypassGovernance = false): Promise<void> {
@@ -71,13 +86,7 @@ export async function deleteObject(object: ObjectRef, bypassGovernance = false):
 /** Copies a version to its own key with its ACL, so no version is lost while versioning is enabled. */
 export async function restoreVersion(version: ObjectRef): Promise<void> {
   const { bucket, key } = version;
-  // A copy is encrypted only if the request or the bucket says so.
   const stored = await request("HEAD", version);
-  const encryption = [...stored.headers].filter(([name]) => name.startsWith(ENCRYPTION_HEADER));
-  const headers = {
-    "x-amz-copy-source": targetOf(version),
-    "x-amz-ballast-keep-acl": "true",
-    ...Object.fromEntries(encryption),
-  };
+  const headers = { ...copyHeaders(version, stored.headers), "x-amz-ballast-keep-acl": "true" };
   await requestXml("PUT", { bucket, key }, { headers });
 }

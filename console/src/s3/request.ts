@@ -32,8 +32,10 @@ function send(method: string, resource: Resource, { query, headers, body, signal
 }
 
 async function succeeded(response: Response): Promise<Response> {
-  if (!response.ok) throw errorOfResponse(response.status, await response.text());
-  return response;
+  if (response.ok) return response;
+  // A response to HEAD has its message in a header.
+  const message = response.headers.get("x-minio-error-desc")?.slice(1, -1);
+  throw errorOfResponse(response.status, await response.text(), message);
 }
 
 export async function request(...[method, resource, options]: Call): Promise<Response> {
@@ -72,7 +74,10 @@ export async function saveSetting(
 }
 
 export async function rootOf(response: Response): Promise<Element> {
-  const body = await response.text();
+  return rootIn(await response.text());
+}
+
+export function rootIn(body: string): Element {
   const root = parseXml(body.trimStart());
   if (!root) throw new ApiError(502, "InvalidResponse", "The server's response is not valid XML.");
   // A long copy or completion can fail after its status was sent.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { isInterruption, isTransient } from "./error";
+import { isInterruption, retrying } from "./error";
 import { putWithProgress, request, requestXml } from "./request";
 import { Slots } from "./slots";
 import type { ObjectRef, Query } from "./target";
@@ -9,7 +9,6 @@ import { element, text } from "./xml";
 // A multiple of the store's chunk size.
 const PART_BYTES = 16 * 1024 * 1024;
 const PARTS_MAX = 10_000;
-const RETRY_DELAYS_MS = [500, 2000];
 
 /** Browsers open six connections to a host, and the pages need some of them. */
 export const TRANSFERS_MAX = 3;
@@ -77,7 +76,7 @@ export class Upload {
     await requestXml("POST", this.object, { query: { uploadId }, body: element("CompleteMultipartUpload", ...parts) });
   }
 
-  private async send(
+  private send(
     number: number,
     body: Blob,
     options: { query?: Query; headers?: Record<string, string> },
@@ -88,15 +87,13 @@ export class Upload {
       this.sentByPart.set(number, bytes);
       onProgress();
     };
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await transfers.run(() => putWithProgress(this.object, body, { ...options, signal }, report));
-      } catch (error) {
-        report(0);
-        const delayMs = RETRY_DELAYS_MS[attempt];
-        if (delayMs === undefined || !isTransient(error)) throw error;
-        await new Promise((resolve) => setTimeout(resolve, delayMs));
-      }
-    }
+    return retrying(() =>
+      transfers
+        .run(() => putWithProgress(this.object, body, { ...options, signal }, report))
+        .catch((error) => {
+          report(0);
+          throw error;
+        }),
+    );
   }
 }

@@ -17,6 +17,7 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { apiJson, type Session } from "../api";
 import { useMissingUploads } from "../buckets/uploads/useUploads";
+import { hasStatus } from "../s3/error";
 import { ErrorAlert, formatCount } from "../ui";
 import { OpenIdLogin } from "./OpenIdLogin";
 
@@ -47,11 +48,14 @@ export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: S
   const method = hasDirectory && chosen !== "key" ? "directory" : "key";
   const { name, secret, help } = METHODS[method];
   const login = useMutation({
-    mutationFn: (form: FormData) =>
-      apiJson<Session>("api/login", {
-        [name.name]: String(form.get(name.name)).trim(),
-        [secret.name]: form.get(secret.name),
-      }),
+    mutationFn: (form: FormData) => {
+      const send = (text: string) =>
+        apiJson<Session>("api/login", { [name.name]: String(form.get(name.name)).trim(), [secret.name]: text });
+      const entered = String(form.get(secret.name));
+      if (method !== "key" || entered === entered.trim()) return send(entered);
+      // The spaces were probably pasted by accident, but a secret from MinIO can have them.
+      return send(entered.trim()).catch((error) => (hasStatus(error, 401) ? send(entered) : Promise.reject(error)));
+    },
     onSuccess: onLogin,
   });
   return (

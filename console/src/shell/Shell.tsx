@@ -5,20 +5,21 @@ import "./shell.css";
 import { Burger } from "@mantine/core";
 import { useDisclosure, useDocumentTitle } from "@mantine/hooks";
 import { useRef } from "react";
-import { Navigate, Route, Routes, useLocation } from "react-router";
+import { Navigate, Route, Routes } from "react-router";
 import { useSession } from "../api";
 import { HealthAlerts } from "../cluster/HealthAlerts";
 import { PageBoundary } from "./PageBoundary";
 import { pagesFor } from "./pages";
 import { Sidebar } from "./Sidebar";
+import { useShownLocation } from "./useShownLocation";
 
 export function Shell({ onLogout }: { onLogout: () => void }) {
   const session = useSession();
   const pages = pagesFor(session);
   const [menuOpen, menu] = useDisclosure();
   const main = useRef<HTMLElement>(null);
-  const { pathname } = useLocation();
-  const current = pages.find((page) => pathname.startsWith(page.to));
+  const { shown, question } = useShownLocation();
+  const current = pages.find((page) => shown.pathname.startsWith(page.to));
   useDocumentTitle(current ? `${current.label} · Ballast` : "Ballast");
   return (
     <div className="shell">
@@ -46,7 +47,7 @@ export function Shell({ onLogout }: { onLogout: () => void }) {
       <main ref={main} tabIndex={-1}>
         {session.role !== "user" && <HealthAlerts />}
         <PageBoundary key={current?.to}>
-          <Routes>
+          <Routes location={shown}>
             {pages.map(({ to, rest, Page }) => (
               <Route key={to} path={to + rest} element={<Page />} />
             ))}
@@ -54,6 +55,7 @@ export function Shell({ onLogout }: { onLogout: () => void }) {
           </Routes>
         </PageBoundary>
       </main>
+      {question}
     </div>
   );
 }

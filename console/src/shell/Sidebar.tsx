@@ -3,6 +3,7 @@
 import { useComputedColorScheme, useMantineColorScheme } from "@mantine/core";
 import { IconLogout, IconMoon, IconSun } from "@tabler/icons-react";
 import { NavLink } from "react-router";
+import { STORE_ACCOUNT } from "../access/queries";
 import { useSession } from "../api";
 import { pagesFor } from "./pages";
 
@@ -10,8 +11,8 @@ const roles = { admin: "Administrator", viewer: "Read-only administrator", user:
 
 export function Sidebar({ onNavigate, onLogout }: { onNavigate: () => void; onLogout: () => void }) {
   const session = useSession();
-  const { role, access_key, openid_name, directory_name, version } = session;
-  const name = openid_name || directory_name || access_key;
+  const { role, account, access_key, openid_name, directory_name, version } = session;
+  const name = openid_name || directory_name || (account === STORE_ACCOUNT ? access_key : account);
   const { setColorScheme } = useMantineColorScheme({ keepTransitions: true });
   const dark = useComputedColorScheme() === "dark";
   return (
@@ -22,7 +23,7 @@ export function Sidebar({ onNavigate, onLogout }: { onNavigate: () => void; onLo
         </NavLink>
       ))}
       <div className="sidebar-session wrap">
-        <b title={name}>{name}</b>
+        <b title={`${name}, with the access key ${access_key}`}>{name}</b>
         {roles[role]}
       </div>
       <button type="button" className="plain sidebar-item" onClick={() => setColorScheme(dark ? "light" : "dark")}>

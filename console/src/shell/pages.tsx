@@ -15,7 +15,7 @@ import {
 import { OwnKeysPage } from "../access/Keys";
 import { AccessRoutes } from "../access/routes";
 import { ActivityPage } from "../activity/ActivityPage";
-import type { Session } from "../api";
+import { type Session, sees } from "../api";
 import { BucketRoutes } from "../buckets/routes";
 import { DeletedPage } from "../buckets/undo/DeletedPage";
 import { DisksPage } from "../disks/DisksPage";
@@ -40,14 +40,20 @@ const pages = [
 const ownKeys = { label: "My keys", to: "/keys", rest: "", Icon: IconKey, Page: OwnKeysPage };
 
 /** The pages that a session can use, its start page first. The server checks every request itself. */
-export function pagesFor({ role, manages_keys, may_trace, may_read_log, may_see_usage }: Session) {
-  const rights: Record<string, boolean> = {
+export function pagesFor(session: Session) {
+  const { role, methods, manages_keys, creates_buckets } = session;
+  const rights: Record<string, unknown> = {
     "/buckets": true,
-    "/activity": may_trace || may_read_log,
-    "/usage": may_see_usage,
+    "/deleted": sees(session, "ListDeletedBuckets") || (methods.ListDeletedBuckets === "own" && creates_buckets),
+    "/activity": methods.Trace ?? methods.FollowLog ?? false,
+    "/usage": methods.ReportUsage ?? false,
+    "/replication": sees(session, "GetReplication"),
+    "/access": sees(session, "ListUsers"),
+    "/integrations": sees(session, "ListIntegrations"),
   };
+  const hasAllKeys = sees(session, "ListUsers") && sees(session, "ListKeys");
   return [
     ...pages.filter((page) => rights[page.to] ?? role !== "user"),
-    ...(role === "user" && manages_keys ? [ownKeys] : []),
+    ...(manages_keys && !hasAllKeys ? [ownKeys] : []),
   ];
 }

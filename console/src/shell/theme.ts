@@ -51,8 +51,16 @@ export const theme = createTheme({
   },
 });
 
+// On their own light background, Mantine's shades of these colors have a contrast below 4.5.
+const darkerText = Object.fromEntries(
+  ["red", "orange", "yellow", "green", "teal"].map((color) => [
+    `--mantine-color-${color}-light-color`,
+    `color-mix(in srgb, var(--mantine-color-${color}-9) 70%, black)`,
+  ]),
+);
+
 export const cssVariables: CSSVariablesResolver = () => ({
   variables: {},
-  light: { "--page": "var(--mantine-color-gray-0)", "--line": "var(--mantine-color-gray-3)" },
+  light: { ...darkerText, "--page": "var(--mantine-color-gray-0)", "--line": "var(--mantine-color-gray-3)" },
   dark: { "--page": "var(--mantine-color-dark-8)", "--line": "var(--mantine-color-dark-4)" },
 });

@@ -15,5 +15,7 @@ export {
 } from "./format";
 export { PageHeader } from "./PageHeader";
 export { Panel } from "./Panel";
+export { useUnsaved } from "./unsaved";
+export { useClosed } from "./useClosed";
 export { useDialogOpen } from "./useDialogOpen";
 export { useEdit } from "./useEdit";

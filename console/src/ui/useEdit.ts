@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useState } from "react";
+import { useUnsaved } from "./unsaved";
 
 /**
  * The unsaved input of a form on a page. `base` follows `stored` until the first input, and then stays, although
@@ -8,6 +9,7 @@ import { useState } from "react";
  */
 export function useEdit<Stored, Draft>(stored: Stored) {
   const [edit, setEdit] = useState<{ base: Stored; draft: Draft }>();
+  useUnsaved(edit !== undefined && "Your changes have not been saved.");
   const base = edit ? edit.base : stored;
   return {
     base,

@@ -10,7 +10,7 @@ test("a bucket is created by keyboard, and can be deleted only once it is empty"
   await expect(form.getByLabel("Name")).toBeFocused();
   await page.keyboard.type("not valid\n");
   await expect(form.getByRole("alert")).toContainText(/name/i);
-  await form.getByLabel("Name").fill("created");
+  await form.getByLabel("Name").fill("created ");
   for (const key of ["Tab", "Space", "Shift+Tab", "Enter"]) await page.keyboard.press(key);
   await expect(page.getByText("No objects here")).toBeVisible();
   expect(await read(api, "/created?versioning")).toContain("Enabled");
@@ -53,10 +53,13 @@ test("a page takes one listing request, and a directory is searched and deleted 
   await expect(rows(page)).toHaveText(names.slice(100));
   await expect(button(page, "Next")).toBeDisabled();
   expect(listings).toBe(2);
+  await page.reload();
+  await expect(rows(page)).toHaveText(names.slice(100));
   await button(page, "Previous").click();
   await expect(rows(page)).toHaveCount(100);
 
   await expect(page.getByRole("searchbox")).toHaveAttribute("placeholder", /press Enter/);
+  await page.getByLabel("Search for a name that").selectOption("Starts with");
   await page.getByRole("searchbox").fill("day-09");
   await page.keyboard.press("Enter");
   await expect(rows(page)).toHaveText(names.slice(90, 100));

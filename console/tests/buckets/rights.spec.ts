@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "../support/fixtures";
 import { button, createKey, dialog, download, fillBucket, panel, row, rows, storedKeys } from "./helpers";
 
-test("a user who may only read one prefix reaches it, and is told what is denied", async ({
+test("a user who may not write, and reads only one prefix, reaches it, and is told what is denied", async ({
   page,
   open,
   api,
@@ -16,6 +16,7 @@ test("a user who may only read one prefix reaches it, and is told what is denied
   const Condition = { StringLike: { "s3:prefix": "rita/*" } };
   const Statement = [
     { Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::homes/rita/*" },
+    { Effect: "Allow", Action: "s3:DeleteObject", Resource: "arn:aws:s3:::homes/rita/tmp/*" },
     { Effect: "Allow", Action: "s3:ListBucket", Resource: "arn:aws:s3:::homes", Condition },
   ];
   await writeFile(join(store.directory, "rita.json"), JSON.stringify({ Version: "2012-10-17", Statement }));
@@ -24,6 +25,8 @@ test("a user who may only read one prefix reaches it, and is told what is denied
   page.on("request", (request) => request.url().includes("/api/admin/") && adminCalls++);
   await open("/buckets", { key: await createKey(store, "--user", "rita") });
 
+  await expect(page.getByRole("navigation", { name: "Main" })).toContainText("ritaUser");
+  await expect(button(page, "Create bucket")).toBeHidden();
   await page.getByLabel("Bucket and prefix").fill("homes/rita/");
   await button(page, "Open").click();
   expect((await download(page, button(page, "Download notes.txt"))).text).toBe("rita/notes.txt");
@@ -33,14 +36,11 @@ test("a user who may only read one prefix reaches it, and is told what is denied
   await page.keyboard.press("Enter");
   await expect(rows(page)).toHaveText(["notes.txt"]);
 
-  await page
-    .locator("input[type=file][multiple]")
-    .first()
-    .setInputFiles({ name: "new", mimeType: "", buffer: Buffer.from("x") });
-  await expect(panel(page, "Uploads")).toContainText("Access denied");
   await row(page, "notes.txt").click();
   await expect(panel(page, "Preview")).toHaveText("rita/notes.txt");
   await expect(page.getByRole("tab", { name: "Placement" })).toBeHidden();
+  await expect(button(page, "Delete")).toBeVisible();
+  await expect(page.getByRole("button", { name: /^(Upload|Rename|New directory)/ })).toHaveCount(0);
   await button(page, "Delete").click();
   await button(dialog(page, "Delete objects"), "Delete").click();
   await expect(dialog(page, "Delete objects").getByRole("alert")).toContainText("rita/notes.txt: Access denied");
@@ -48,7 +48,7 @@ test("a user who may only read one prefix reaches it, and is told what is denied
   expect(await storedKeys(api, "homes")).toEqual(["other/private.txt", "rita/notes.txt"]);
 
   await page.goto(`${store.url}/#/buckets/homes?object=other/private.txt`);
-  await expect(dialog(page, "other/private.txt").getByRole("alert")).toContainText("Access denied");
+  await expect(dialog(page, "other/private.txt").getByRole("alert")).toContainText("needs s3:GetObject");
   await page.goto(`${store.url}/#/buckets/homes/settings`);
   await expect(panel(page, "Bucket policy").getByRole("alert")).toContainText("Access denied");
   expect(adminCalls).toBe(0);

@@ -67,8 +67,11 @@ test("an unversioned bucket is rewound after a preview, and comes back after its
   await expect(rewind.getByRole("status")).toHaveText("1 object to restore, 1 object to delete");
   expect(await storedKeys(api, "back")).toEqual(["b", "c"]);
   // The preview is only valid for what the fields said.
-  await rewind.getByLabel("Prefix").fill("a");
+  await rewind.getByLabel("Directory").fill("a");
   await expect(button(rewind, "Rewind")).toBeDisabled();
+  await button(rewind, "Preview").click();
+  await expect(rewind.getByRole("status")).toHaveText("No objects to change");
+  await rewind.getByLabel("Also every other name").check();
   await button(rewind, "Preview").click();
   await button(rewind, "Rewind").click();
   await expect(rewind).toBeHidden();
@@ -83,4 +86,28 @@ test("an unversioned bucket is rewound after a preview, and comes back after its
   await expect(panel(page, "Deleted buckets").getByText("back", { exact: true })).toBeHidden();
   await expect(restore).toBeHidden();
   expect(await storedKeys(api, "back")).toEqual(["a", "b", "c"]);
+});
+
+test("an owner undoes the deletion of an object and of a bucket @full", async ({ page, open, api, store }) => {
+  await api.admin("CreateUser", { name: "olga", create_buckets: true });
+  await fillBucket(api, "olgas", ["a"]);
+  await api.admin("AssignBucket", { user: "olga", bucket: "olgas" });
+  await open("/buckets/olgas", { key: await store.createKey("--user", "olga") });
+  await page.getByLabel("Select a", { exact: true }).check();
+  await button(page, "Delete 1 selected").click();
+  await expect(dialog(page, "Delete objects")).toContainText(
+    "You can undo this under “Deleted data” for up to 10 minutes",
+  );
+  await button(page, "Delete").click();
+  await page.getByRole("tab", { name: "Deleted data" }).click();
+  await button(page, "Restore a").click();
+  await expect(page.getByText("Restored a")).toBeVisible();
+
+  for (const path of ["/olgas/a", "/olgas"]) await api.s3("DELETE", path);
+  await page.getByRole("link", { name: "Deleted data" }).click();
+  await button(page, "Restore olgas").click();
+  await button(page, "Preview").click();
+  await button(dialog(page, "Restore olgas"), "Restore").click();
+  await expect(dialog(page, "Restore olgas")).toBeHidden();
+  expect(await read(api, "/olgas/a")).toBe("a");
 });

@@ -43,6 +43,7 @@ test("files and directories are uploaded by buttons and by drag and drop", async
   const empty = await makeFile("empty", "");
   const chosen = dirname(dirname(await makeFile("chosen/sub/a.txt", "a")));
   const dropped = dirname(dirname(await makeFile("dropped/sub/b.txt", "b")));
+  await mkdir(`${dropped}/void`);
   await fillBucket(api, "uploads", []);
   await open("/buckets/uploads?prefix=in/");
 
@@ -54,6 +55,7 @@ test("files and directories are uploaded by buttons and by drag and drop", async
     "in/<b>50% + #1?.txt",
     "in/chosen/sub/a.txt",
     "in/dropped/sub/b.txt",
+    "in/dropped/void/",
     "in/empty",
   ]);
   const stored = await api.s3("GET", "/uploads/in/dropped/sub/b.txt");

@@ -31,7 +31,7 @@ class TraceTest(MachinesCase):
 
     def assert_console_follows(self, a, b):
         page = Page(f"http://{a.host}:9001", source="")
-        self.assertTrue(page.log_in(ACCESS_KEY, SECRET_KEY).json["may_trace"])
+        self.assertTrue(page.log_in(ACCESS_KEY, SECRET_KEY).json["methods"]["Trace"])
         with page.stream("FollowLog", all_nodes=True) as log:
             self.read_until(log, {"a", "b"}, lambda line: line["text"])
         with page.stream("Trace", all_nodes=True) as trace:

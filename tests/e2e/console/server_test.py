@@ -2,11 +2,15 @@
 """The console's server: logins, rights, and the isolation of users' content. Its pages are tested in /console."""
 
 import gzip
+import http.client
+import io
+import itertools
 import json
 import re
 import socket
 import subprocess
 import unittest
+import zipfile
 from urllib.parse import quote
 
 from cluster_case import BINARIES, poll_until
@@ -263,6 +267,113 @@ class ContentTest(ConsoleCase):
             return [sum(sample[name] for sample in samples) for name in ("requests", "received_bytes", "sent_bytes")]
 
         poll_until(lambda: totals() == [2, 1000, 1000], 30, "the traffic is not counted")
+
+
+def policy(*statements):
+    return json.dumps({"Statement": [{"Effect": effect, "Action": action, "Resource": "arn:aws:s3:::" + resource}
+                                     for effect, action, resource in statements]})
+
+
+class ArchiveTest(ConsoleCase):
+
+    def test_an_archive_has_the_selection_under_safe_and_distinct_names(self):
+        page = self.serve("--buckets", "files")
+        names = {
+            "a/é +%20.txt": "a/é +%20.txt", "a/../../up": "a/%2E./%2E./up", "a/%2E./up": "a/%252E./up",
+            "a//root": "a/%2Froot", "a/..\\up\n": "a/..%5Cup%0A", "a/full/": "a/full/%00", "c:drive": "c%3Adrive",
+        }
+        for key in (*names, "other"):
+            page.s3("PUT", "/files/top/" + quote(key), key.encode())
+        for key in ("a/empty/", "a/nothing"):
+            page.s3("PUT", "/files/top/" + key, b"")
+        selection = page.post("/api/zip", bucket="files", directory="top/", prefixes=["a/"], keys=["c:drive"])
+        url = "/api/zip?id=" + selection.json["id"]
+        self.assertEqual(self.page(*self.key).send("GET", url).status, 404)
+        with zipfile.ZipFile(io.BytesIO(page.send("GET", url, headers={"Range": "bytes=0-0"}).body)) as archive:
+            self.assertEqual({name: archive.read(name).decode() for name in archive.namelist()},
+                             {"a/empty/": "", "a/nothing": "", **{safe: key for key, safe in names.items()}})
+        self.assertEqual(page.send("GET", url + "&progress=1").json, {"state": "done", "objects": 9, "error": ""})
+
+    def test_an_object_that_may_not_be_read_breaks_the_archive_off(self):
+        admin = self.serve("--buckets", "files")
+        for key in ("a", "secret"):
+            admin.s3("PUT", "/files/" + key, b"content of " + key.encode())
+        page = self.page_of_new_key(admin, policy=policy(("Allow", "s3:*", "*"), ("Deny", "s3:*", "files/secret")))
+        url = "/api/zip?id=" + page.post("/api/zip", bucket="files", prefixes=[""]).json["id"]
+        with self.assertRaises(http.client.IncompleteRead) as broken:
+            page.send("GET", url)
+        self.assertTrue(broken.exception.partial.endswith(b"content of a"))
+        progress = page.send("GET", url + "&progress=1").json
+        self.assertEqual(progress["state"], "failed")
+        self.assertRegex(progress["error"], "'files/secret' cannot be read: .*explicit Deny")
+
+
+class UserTest(ConsoleCase):
+
+    def test_only_an_owner_with_all_rights_undoes_deletions(self):
+        admin = self.serve()
+        for name in ("olga", "rita"):
+            admin.result("CreateUser", name=name, create_buckets=True)
+        admin.result("AttachPolicies", user="rita", attach=["readwrite"])
+        olga, rita = (self.page_of_new_key(admin, user=name) for name in ("olga", "rita"))
+        narrowed = self.page_of_new_key(admin, user="olga", policy=policy(("Allow", "s3:GetObject", "*")))
+        for method, target in (("PUT", "/hers"), ("PUT", "/hers/a"), ("DELETE", "/hers/a")):
+            self.assertLess(olga.s3(method, target).status, 300)
+
+        def outcomes(page, **request):
+            return [page.admin(method, **{"target": "hers/", **request}).status
+                    for method in ("ListDeletedObjects", "Undelete")]
+
+        def is_offered(page):
+            return "undo" in page.send("GET", "/api/rights?bucket=hers").json
+
+        self.assertEqual([is_offered(page) for page in (admin, olga, rita, narrowed)], [True, True, False, False])
+        self.assertEqual(outcomes(rita) + outcomes(narrowed) + outcomes(olga, bucket_id="any"), [403] * 6)
+        for denial in (("Deny", "s3:PutObject", "hers/frozen/*"), ("Deny", "admin:*", "*")):
+            admin.result("SetPolicy", user="olga", policy=policy(denial))
+            self.assertEqual(outcomes(olga), [403, 403])
+        admin.result("RemovePolicy", user="olga")
+        self.assertEqual(olga.s3("GET", "/hers/a").status, 404)
+        self.assertEqual(outcomes(olga), [200, 200])
+        self.assertEqual(olga.s3("GET", "/hers/a").status, 200)
+
+        for target in ("/hers/a", "/hers"):
+            olga.s3("DELETE", target)
+        self.assertEqual([len(page.result("ListDeletedBuckets")["buckets"]) for page in (olga, rita)], [1, 0])
+        self.assertEqual(outcomes(rita), [404, 404])
+        self.assertEqual(outcomes(olga), [200, 200])
+        self.assertEqual(olga.s3("GET", "/hers/a").status, 200)
+
+    def test_a_trace_begins_with_earlier_refusals_and_their_reasons(self):
+        admin = self.serve("--buckets", "files", "other")
+        reader = self.page_of_new_key(admin, read_only=True)
+        admin.s3("GET", "/files/missing")
+        reader.s3("PUT", "/other/key")
+        reader.s3("PUT", "/files/key")
+        for key in (self.key[0], "a-secret-by-mistake"):
+            with self.assertRaisesRegex(Exception, "SignatureDoesNotMatch|InvalidAccessKeyId"):
+                self.s3(key, "wrong").list_objects_v2(Bucket="files")
+
+        def earlier_lines():
+            with admin.stream("Trace", bucket="files", recent=True) as results:
+                lines = itertools.takewhile(lambda line: line["event"] == "request", itertools.islice(results, 1, 4))
+                return {line["error"]: line for line in lines}
+
+        poll_until(lambda: len(earlier_lines()) == 3, 30, "a refusal is missing")
+        lines = earlier_lines()
+        self.assertRegex(lines["AccessDenied"]["reason"], "needs s3:PutObject, but .*read-only")
+        self.assertEqual(lines["SignatureDoesNotMatch"]["detail"], "access key " + self.key[0])
+        self.assertNotIn("by-mistake", json.dumps(lines["InvalidAccessKeyId"]))
+
+    def test_the_limits_of_a_key_are_edited_unless_no_administrator_is_left(self):
+        admin = self.serve("--buckets", "files", "other")
+        for limit in ({"read_only": True}, {"buckets": {"names": ["files"]}}):
+            self.assertEqual(admin.admin("UpdateKey", id=self.key[0], **limit).status, 409)
+        key = admin.result("CreateKey", read_only=True)
+        page = self.page(key["id"], key["secret"])
+        admin.result("UpdateKey", id=key["id"], read_only=False, buckets={"names": ["files"]}, edited=key)
+        self.assertEqual([page.s3("PUT", f"/{name}/key").status for name in ("files", "other")], [200, 403])
+        self.assertEqual(admin.admin("UpdateKey", id=key["id"], buckets={}, edited=key).json["error"], "StaleEdit")
 
 
 if __name__ == "__main__":

@@ -1,83 +1,51 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Box, Button, Divider, Group, Paper, Text } from "@mantine/core";
-import { IconChevronLeft, IconChevronRight, IconFolderOpen, IconLock, IconTrash } from "@tabler/icons-react";
+import { Box, Button, Divider, Group, Text } from "@mantine/core";
+import { IconChevronLeft, IconChevronRight, IconFolderOpen, IconLock } from "@tabler/icons-react";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
-import { type ReactNode, useState } from "react";
+import { useState } from "react";
+import { useNavigate } from "react-router";
 import { Loaded } from "../../access/forms/Loaded";
-import { useSession } from "../../api";
 import { isDenied } from "../../s3/error";
-import type { Query } from "../../s3/target";
+import type { Row } from "../../s3/listing";
 import { formatCount } from "../../ui";
-import { openDelete } from "../DeleteDialog";
 import { Empty } from "../Empty";
-import { directoryOf } from "../paths";
-import { ObjectTable, type Row } from "./ObjectTable";
+import { bucketPath, directoryOf, type Place } from "../paths";
+import { useRights } from "../queries";
 import { pageQuery } from "./pageQuery";
+import { Rows } from "./Rows";
 
-interface Props {
-  bucket: string;
-  prefix: string;
-  /** The breadcrumbs. */
-  children: ReactNode;
-}
-
-/** The pages of one prefix, with a selection on the current page. */
-export function Listing({ bucket, prefix, children }: Props) {
-  const { read_only } = useSession();
-  // Where each page after the first starts.
-  const [starts, setStarts] = useState<Query[]>([]);
-  const [checked, setChecked] = useState<ReadonlySet<string>>(new Set());
-  const after = starts.at(-1);
-  const page = useQuery({
-    ...pageQuery(bucket, prefix, after),
-    placeholderData: keepPreviousData,
-  });
-  const { prefixes = [], entries = [], next } = page.data ?? {};
-  const rows: Row[] = [...prefixes.map((key) => ({ key })), ...entries.map((entry) => ({ key: entry.key, entry }))];
-  const selected = rows.filter((row) => checked.has(row.key));
-  const turnTo = (nextStarts: Query[]) => {
-    setStarts(nextStarts);
-    setChecked(new Set());
+/** The pages of one prefix. */
+export function Listing({ bucket, place }: { bucket: string; place: Place }) {
+  const { prefix = "", after } = place;
+  const number = after ? Number(place.page) || 2 : 1;
+  const navigate = useNavigate();
+  // By the token of a page, that of the one before it. S3 lists only forwards.
+  const [earlier] = useState(() => new Map<string | undefined, string | undefined>());
+  const page = useQuery({ ...pageQuery(bucket, prefix, after), placeholderData: keepPreviousData });
+  const { prefixes = [], entries = [] } = page.data ?? {};
+  const next = page.data?.next?.["continuation-token"];
+  const objects = entries.filter(({ key, sizeBytes }) => sizeBytes > 0 || !key.endsWith("/"));
+  const rows: Row[] = [...prefixes.map((key) => ({ key })), ...objects.map((entry) => ({ key: entry.key, entry }))];
+  const turnTo = (token: string | undefined, to: number) => {
+    navigate(bucketPath(bucket, { prefix, page: token && String(to), after: token }));
     window.scrollTo(0, 0);
   };
-  const remove = () => {
-    const keys = selected.filter((row) => row.entry).map((row) => row.key);
-    const directories = selected.filter((row) => !row.entry).map((row) => row.key);
-    openDelete(bucket, { keys, prefixes: directories }, () => setChecked(new Set()));
+  const turnForward = () => {
+    earlier.set(next, after);
+    turnTo(next, number + 1);
   };
-  const paged = starts.length > 0 || next !== undefined;
+  const paged = after !== undefined || next !== undefined;
   return (
-    <Paper withBorder>
-      <Group justify="space-between" px="md" py={8} mih={46} gap="xs">
-        {children}
-        {selected.length > 0 && (
-          <Button size="xs" color="red" variant="outline" leftSection={<IconTrash size={14} />} onClick={remove}>
-            Delete {formatCount(selected.length)} selected
-          </Button>
-        )}
-      </Group>
-      <Divider />
+    <Rows bucket={bucket} place={{ prefix, page: place.page, after }} rows={isDenied(page.error) ? [] : rows}>
       {isDenied(page.error) ? (
         <Empty icon={<IconLock />} title="Your access key may not list this prefix">
           {page.error?.message}. If you have access to a directory below, search for its name with the final slash.
         </Empty>
       ) : (
-        <Box px={page.error ? "md" : 0}>
+        <Box px="md">
           <Loaded query={page}>
-            {() =>
-              rows.length > 0 ? (
-                <ObjectTable
-                  bucket={bucket}
-                  place={{ prefix }}
-                  rows={rows}
-                  checked={checked}
-                  onChecked={read_only ? undefined : setChecked}
-                />
-              ) : (
-                <NoRows paged={paged} searching={prefix !== directoryOf(prefix)} />
-              )
-            }
+            {() => rows.length === 0 && !page.error && <NoRows bucket={bucket} paged={paged} prefix={prefix} />}
           </Loaded>
         </Box>
       )}
@@ -86,47 +54,47 @@ export function Listing({ bucket, prefix, children }: Props) {
           <Divider />
           <Group justify="flex-end" gap="xs" px="md" py="xs">
             <Text size="sm" c="dimmed" mr="auto">
-              Page {formatCount(starts.length + 1)}
+              Page {formatCount(number)}
             </Text>
             <Button
               size="xs"
               variant="default"
               leftSection={<IconChevronLeft size={14} />}
-              disabled={starts.length === 0}
-              onClick={() => turnTo(starts.slice(0, -1))}
+              disabled={!after}
+              onClick={() => turnTo(earlier.get(after), number - 1)}
             >
-              Previous
+              {number > 2 && !earlier.has(after) ? "First page" : "Previous"}
             </Button>
             <Button
               size="xs"
               variant="default"
               rightSection={<IconChevronRight size={14} />}
               disabled={!next}
-              onClick={() => next && !page.isPlaceholderData && turnTo([...starts, next])}
+              onClick={() => !page.isPlaceholderData && turnForward()}
             >
               Next
             </Button>
           </Group>
         </>
       )}
-    </Paper>
+    </Rows>
   );
 }
 
-function NoRows({ paged, searching }: { paged: boolean; searching: boolean }) {
-  const { read_only } = useSession();
+function NoRows({ bucket, paged, prefix }: { bucket: string; paged: boolean; prefix: string }) {
+  const { write } = useRights(bucket);
   const icon = <IconFolderOpen />;
   if (paged) return <Empty icon={icon} title="No current objects on this page" />;
-  if (searching) {
+  if (prefix !== directoryOf(prefix)) {
     return (
       <Empty icon={icon} title="No name starts with this text">
-        The search is case-sensitive. To open a new directory, end its name with a slash.
+        “Starts with” is case-sensitive, and “Contains” is not.
       </Empty>
     );
   }
   return (
     <Empty icon={icon} title="No objects here">
-      {!read_only && "Drop files or directories on this page to upload them."}
+      {write && "Drop files or directories on this page to upload them."}
     </Empty>
   );
 }

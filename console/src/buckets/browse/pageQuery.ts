@@ -3,15 +3,15 @@
 import { type QueryClient, queryOptions } from "@tanstack/react-query";
 import { matchPath, parsePath } from "react-router";
 import { listPage } from "../../s3/listing";
-import type { Query } from "../../s3/target";
 import { placeOf } from "../paths";
 import { BUCKETS } from "../queries";
 
 const PAGE_ROWS = 100;
 
-export function pageQuery(bucket: string, prefix: string, after?: Query) {
+export function pageQuery(bucket: string, prefix: string, token?: string) {
+  const after = { "continuation-token": token };
   return queryOptions({
-    queryKey: [BUCKETS, bucket, "page", prefix, after],
+    queryKey: [BUCKETS, bucket, "page", prefix, token],
     queryFn: ({ signal }) => listPage({ bucket, prefix, delimiter: "/", limit: PAGE_ROWS, after, signal }),
   });
 }
@@ -20,6 +20,6 @@ export function pageQuery(bucket: string, prefix: string, after?: Query) {
 export function prefetchListing(queries: QueryClient, route: string) {
   const { pathname = "", search } = parsePath(route);
   const bucket = matchPath("/buckets/:bucket", pathname)?.params.bucket;
-  const { prefix = "" } = placeOf(new URLSearchParams(search));
-  if (bucket && !bucket.includes("%")) void queries.prefetchQuery(pageQuery(bucket, prefix));
+  const { prefix = "", after } = placeOf(new URLSearchParams(search));
+  if (bucket && !bucket.includes("%")) void queries.prefetchQuery(pageQuery(bucket, prefix, after));
 }

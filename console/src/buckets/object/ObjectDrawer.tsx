@@ -5,14 +5,16 @@ import { IconDownload, IconLink, IconTrash } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Loaded } from "../../access/forms/Loaded";
-import { ApiError, useSession } from "../../api";
+import { useSees } from "../../api";
+import { hasStatus } from "../../s3/error";
 import { downloadObject, headObject } from "../../s3/objects";
 import type { ObjectRef } from "../../s3/target";
 import { notifyError, useDialogOpen } from "../../ui";
 import { openDelete } from "../DeleteDialog";
+import { TransferButtons } from "../files/TransferButtons";
 import { useMoment } from "../history/views";
 import { Name } from "../Name";
-import { BUCKETS, useBucketLock, useMayHaveVersions } from "../queries";
+import { BUCKETS, useBucketLock, useMayHaveVersions, useRights } from "../queries";
 import { TagEditor } from "../TagEditor";
 import { ObjectLock } from "./ObjectLock";
 import { Overview } from "./Overview";
@@ -46,7 +48,9 @@ export function ObjectDrawer({ object, ...events }: Omit<Props, "object"> & { ob
 
 function ObjectDetails({ object, onVersion, onClose }: Props) {
   const { bucket, key, versionId } = object;
-  const { role, read_only } = useSession();
+  const seesPlacement = useSees("Explain");
+  const rights = useRights(bucket);
+  const selection = { keys: [key], prefixes: [] };
   const isView = useMoment(bucket) !== undefined;
   const versioned = useMayHaveVersions(bucket) && !isView;
   const lock = useBucketLock(bucket);
@@ -55,7 +59,7 @@ function ObjectDetails({ object, onVersion, onClose }: Props) {
     queryKey: [BUCKETS, object, "head"],
     queryFn: () =>
       headObject(object).catch((error) => {
-        if (error instanceof ApiError && error.status === 404) return null;
+        if (hasStatus(error, 404)) return null;
         throw error;
       }),
   });
@@ -80,7 +84,7 @@ function ObjectDetails({ object, onVersion, onClose }: Props) {
           </Anchor>
         </Text>
       )}
-      {!missing && (
+      {info.data && (
         <Group gap="xs">
           <Button
             size="xs"
@@ -92,14 +96,15 @@ function ObjectDetails({ object, onVersion, onClose }: Props) {
           <Button size="xs" variant="default" leftSection={<IconLink size={14} />} onClick={() => openShare(object)}>
             Share
           </Button>
-          {!read_only && !versionId && (
+          {!versionId && <TransferButtons bucket={bucket} selection={selection} onDone={onClose} />}
+          {rights.delete && !versionId && (
             <Button
               size="xs"
               variant="subtle"
               color="red"
               ml="auto"
               leftSection={<IconTrash size={14} />}
-              onClick={() => openDelete(bucket, { keys: [key], prefixes: [] }, onClose)}
+              onClick={() => openDelete(bucket, selection, onClose)}
             >
               Delete
             </Button>
@@ -112,7 +117,7 @@ function ObjectDetails({ object, onVersion, onClose }: Props) {
           {versioned && <Tabs.Tab value="versions">Versions</Tabs.Tab>}
           {!missing && <Tabs.Tab value="tags">Tags</Tabs.Tab>}
           {!missing && !isView && (lock.data?.enabled || lock.isError) && <Tabs.Tab value="lock">Lock</Tabs.Tab>}
-          {!missing && role !== "user" && !versionId && !isView && <Tabs.Tab value="placement">Placement</Tabs.Tab>}
+          {!missing && seesPlacement && !versionId && !isView && <Tabs.Tab value="placement">Placement</Tabs.Tab>}
         </Tabs.List>
         <Tabs.Panel value="overview">
           <Loaded query={info}>{(data) => data && <Overview object={object} info={data} />}</Loaded>

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Button, Checkbox, NativeSelect, SimpleGrid, Stack, TextInput } from "@mantine/core";
+import { Alert, Button, Checkbox, NativeSelect, SimpleGrid, Stack, TextInput } from "@mantine/core";
 import { type ChangeEvent, useState } from "react";
 import { DialogButtons } from "../../access/forms/DialogButtons";
 import { Form } from "../../access/forms/Form";
+import { useSession } from "../../api";
 import { targetName } from "../../integrations/kinds";
 import { useTargetArns } from "../../integrations/queries";
-import { type EventRule, eventRuleElement, eventRuleIn } from "../../s3/notifications";
+import { type EventRule, eventRuleElement, eventRuleIn, targetOfArn } from "../../s3/notifications";
 import { editSetting, type StoredSetting } from "../../s3/settings";
+import { children } from "../../s3/xml";
 import { confirm, notifyError } from "../../ui";
 import { useChange } from "../queries";
 import { type RuleFormProps, RulePanel } from "./RulePanel";
@@ -39,6 +41,15 @@ export function EventRules({ bucket }: { bucket: string }) {
     if (stored && (await confirm({ title: "Remove all event rules?", message, action: "Remove" })))
       await change.mutateAsync(stored).catch(notifyError);
   };
+  const { read_only } = useSession();
+  const targets = useTargetArns().data?.map(targetOfArn);
+  const isOrphan = (rule: Element) => targets?.includes(targetOfArn(eventRuleIn(rule).arn)) === false;
+  const orphansIn = (root?: Element) => children(root, "QueueConfiguration").filter(isOrphan);
+  const removeOrphans = useChange((edited: StoredSetting) =>
+    editSetting(edited, (root) => {
+      for (const rule of orphansIn(root)) rule.remove();
+    }).catch(notifyError),
+  );
   return (
     <RulePanel
       bucket={bucket}
@@ -47,14 +58,32 @@ export function EventRules({ bucket }: { bucket: string }) {
       element="QueueConfiguration"
       noun="event rule"
       empty="No event rules. A rule reports changes of objects to Kafka, AMQP or a webhook."
-      describe={describe}
+      describe={(rule) => ({ ...describe(rule), fault: isOrphan(rule) ? "Target removed" : undefined })}
       Form={EventRuleForm}
       remedy={
         <Button size="xs" variant="outline" color="red" mb="sm" onClick={removeAll}>
           Remove all event rules
         </Button>
       }
-    />
+    >
+      {stored && orphansIn(stored.root).length > 0 && (
+        <Alert color="orange" mb="sm">
+          A rule whose target was removed reports nothing, and no other rule can be saved beside it.
+          {!read_only && (
+            <Button
+              size="xs"
+              variant="default"
+              mt="xs"
+              display="block"
+              loading={removeOrphans.isPending}
+              onClick={() => removeOrphans.mutate(stored)}
+            >
+              Remove the rules without a target
+            </Button>
+          )}
+        </Alert>
+      )}
+    </RulePanel>
   );
 }
 

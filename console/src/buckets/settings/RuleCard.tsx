@@ -11,6 +11,8 @@ export interface RuleSummary {
   filter?: string;
   effect: string;
   disabled?: boolean;
+  /** Why the rule has no effect. */
+  fault?: string;
 }
 
 interface Props extends RuleSummary {
@@ -19,7 +21,7 @@ interface Props extends RuleSummary {
   onRemove: () => void;
 }
 
-export function RuleCard({ name, filter, effect, disabled, onEdit, onRemove }: Props) {
+export function RuleCard({ name, filter, effect, disabled, fault, onEdit, onRemove }: Props) {
   const { read_only } = useSession();
   const askToRemove = async () => {
     if (await confirm({ title: "Remove this rule?", message: name, action: "Remove" })) onRemove();
@@ -36,6 +38,7 @@ export function RuleCard({ name, filter, effect, disabled, onEdit, onRemove }: P
               {filter}
             </Text>
             {disabled && <Badge color="gray">Disabled</Badge>}
+            {fault && <Badge color="red">{fault}</Badge>}
           </Group>
           <Text size="sm">{effect}</Text>
         </Box>

@@ -36,10 +36,13 @@ interface Props {
   Form: ComponentType<RuleFormProps>;
   /** Shown after a removal has failed. */
   remedy?: ReactNode;
+  /** Shown above the rules. */
+  children?: ReactNode;
 }
 
 /** A setting that is a list of rules, each of which is edited in a dialog. */
-export function RulePanel({ bucket, title, setting, within, element, noun, empty, describe, Form, remedy }: Props) {
+export function RulePanel(props: Props) {
+  const { bucket, title, setting, within, element, noun, empty, describe, Form, remedy } = props;
   const { read_only } = useSession();
   const stored = useSetting(bucket, setting);
   const edited = stored.data;
@@ -81,6 +84,7 @@ export function RulePanel({ bucket, title, setting, within, element, noun, empty
           {!isStale(remove.error) && remedy}
         </>
       )}
+      {props.children}
       <Loaded query={stored}>
         {() => (
           <Stack gap="xs">

@@ -2,7 +2,7 @@
 
 import { Anchor, Group, SimpleGrid, Stack, Text } from "@mantine/core";
 import { type ReactNode, useId } from "react";
-import { useSession } from "../../api";
+import { useSees, useSession } from "../../api";
 import { Rules } from "../../replication/Rules";
 import { Panel } from "../../ui";
 import { Forks } from "../history/Forks";
@@ -80,10 +80,10 @@ function sectionsOf(bucket: string, adminApi: boolean, isFork: boolean): Record<
 
 /** Each panel loads on its own, because a key may have the right to only some settings. */
 export function Settings({ bucket }: { bucket: string }) {
-  const { role, read_only } = useSession();
+  const { read_only } = useSession();
   const id = useId();
   const fork = useFork(bucket);
-  const sections = Object.entries(sectionsOf(bucket, role !== "user", fork !== undefined));
+  const sections = Object.entries(sectionsOf(bucket, useSees("ListBuckets"), fork !== undefined));
   const column = (forms: Column, index: number) => (
     <Stack key={index} miw={0}>
       {Object.entries(forms).map(

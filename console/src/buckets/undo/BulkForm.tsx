@@ -3,10 +3,10 @@
 import { Alert, Button, Fieldset, Group, List, Stack, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
-import { type ReactNode, useEffect, useState } from "react";
+import { type ReactNode, useState } from "react";
 import { Form } from "../../access/forms/Form";
 import type { RewindResponseChange } from "../../api/admin_types";
-import { ErrorAlert, formatCount, notifyWarnings, WarningAlerts, withoutFlags } from "../../ui";
+import { ErrorAlert, formatCount, notifyWarnings, useClosed, WarningAlerts, withoutFlags } from "../../ui";
 import { Name } from "../Name";
 import { useChange } from "../queries";
 
@@ -62,8 +62,7 @@ function countsText({ counts, dryRun }: Report): string {
 /** A change of many objects in a dialog, which is made only after a preview. Closing the dialog stops it. */
 export function BulkForm<Request extends object>({ bucket, action, request, call, children }: Props<Request>) {
   const [lastReport, setReport] = useState<Report>();
-  const [closed] = useState(() => new AbortController());
-  useEffect(() => () => closed.abort(), [closed]);
+  const closed = useClosed();
   const report = lastReport?.request === JSON.stringify(request) ? lastReport : undefined;
 
   const run = useChange(async (dryRun: boolean) => {
@@ -80,16 +79,16 @@ export function BulkForm<Request extends object>({ bucket, action, request, call
     const timer = setInterval(show, RENDER_INTERVAL_MS);
     show();
     try {
-      for await (const { change, warning } of call({ ...request, dry_run: dryRun }, closed.signal)) {
+      for await (const { change, warning } of call({ ...request, dry_run: dryRun }, closed)) {
         if (change) record(total, change);
         if (warning) total.warnings.push(warning);
       }
     } finally {
       clearInterval(timer);
       show();
-      if (closed.signal.aborted && !dryRun) notifications.show({ message: "Stopped. The changes made so far remain." });
+      if (closed.aborted && !dryRun) notifications.show({ message: "Stopped. The changes made so far remain." });
     }
-    if (dryRun || total.failed > 0 || closed.signal.aborted) return;
+    if (dryRun || total.failed > 0 || closed.aborted) return;
     notifications.show({ message: countsText(total) || "Done" });
     notifyWarnings(total.warnings);
     modals.closeAll();

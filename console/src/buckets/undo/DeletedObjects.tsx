@@ -4,14 +4,13 @@ import { Anchor, Button, Center, Group, Loader, TextInput } from "@mantine/core"
 import { useDebouncedValue } from "@mantine/hooks";
 import { IconSearch, IconTrash } from "@tabler/icons-react";
 import { Link, useNavigate, useSearchParams } from "react-router";
-import { useSession } from "../../api";
 import { ErrorAlert, formatBytes, formatCount, formatExactTime, formatShortTime, notifyError, Panel } from "../../ui";
 import { openDelete } from "../DeleteDialog";
 import { Empty } from "../Empty";
 import { Name, visibleName } from "../Name";
 import { ObjectDrawer } from "../object/ObjectDrawer";
 import { type Place, placeOf, tabPath } from "../paths";
-import { useVersioning } from "../queries";
+import { useRights, useVersioning } from "../queries";
 import { DeletedRow } from "./DeletedRow";
 import { openUndelete } from "./Undelete";
 import { type Deleted, useDeleted } from "./useDeleted";
@@ -37,13 +36,13 @@ function Details({ removedMs, undo }: Deleted) {
 }
 
 export function DeletedObjects({ bucket }: { bucket: string }) {
-  const { role, read_only } = useSession();
+  const rights = useRights(bucket);
   const navigate = useNavigate();
   const place = placeOf(useSearchParams()[0]);
   const pathTo = (change: Place) => tabPath(bucket, "deleted", { ...place, ...change });
   const [prefix = ""] = useDebouncedValue(place.prefix, 300);
   const versioned = useVersioning(bucket).data === "Enabled";
-  const { rows, error, isLoading, isFetching, hasMore, loadMore } = useDeleted(bucket, prefix);
+  const { rows, listsUndo, error, isLoading, isFetching, hasMore, loadMore } = useDeleted(bucket, prefix);
   const marked = rows.filter(({ undo }) => !undo).map(({ key }) => key);
   const restore = useRestore(bucket);
 
@@ -65,7 +64,11 @@ export function DeletedObjects({ bucket }: { bucket: string }) {
         }
         restored={undo?.restored}
         restore={
-          (undo ? role === "admin" : !read_only) && { label: visibleName(key), disabled: restore.isPending, run }
+          Boolean(rights.undo ?? (!undo && rights.write)) && {
+            label: visibleName(key),
+            disabled: restore.isPending,
+            run,
+          }
         }
       >
         <Details {...deleted} />
@@ -79,7 +82,7 @@ export function DeletedObjects({ bucket }: { bucket: string }) {
     </Button>
   );
   return (
-    <Panel title="Deleted objects" aside={role === "admin" && restoreAll}>
+    <Panel title="Deleted objects" aside={rights.undo && restoreAll}>
       <TextInput
         type="search"
         mb="xs"
@@ -103,8 +106,8 @@ export function DeletedObjects({ bucket }: { bucket: string }) {
           icon={<IconTrash />}
           title={hasMore ? "None found so far" : `No deleted objects${prefix && " with this prefix"}`}
         >
-          {role === "user"
-            ? "This lists objects behind a delete marker. An administrator can also restore what the undo window keeps."
+          {!listsUndo
+            ? "This lists objects behind a delete marker. The bucket's owner or an administrator can also restore what the undo window keeps."
             : "This lists objects behind a delete marker, and what was deleted or replaced within the undo window."}
         </Empty>
       )}
@@ -114,7 +117,7 @@ export function DeletedObjects({ bucket }: { bucket: string }) {
             Look for more
           </Button>
         )}
-        {marked.length > 0 && !read_only && (
+        {marked.length > 0 && rights.delete && (
           <Button
             variant="subtle"
             color="gray"

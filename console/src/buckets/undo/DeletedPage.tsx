@@ -5,7 +5,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { Loaded } from "../../access/forms/Loaded";
 import { Paged } from "../../access/forms/Paged";
-import { callAdmin, useSession } from "../../api";
+import { callAdmin, useSees, useSession } from "../../api";
 import type { Bucket, DeletedBucket } from "../../api/admin_types";
 import { formatBytes, formatCount, formatShortTime, PageHeader, Panel } from "../../ui";
 import { Name } from "../Name";
@@ -15,14 +15,19 @@ import { DeletedRow } from "./DeletedRow";
 import { openUndelete } from "./Undelete";
 
 export function DeletedPage() {
+  const seesBuckets = useSees("ListBuckets");
   return (
     <>
       <PageHeader
         title="Deleted data"
-        description="Restore objects and buckets, or return a bucket to an earlier state."
+        description={
+          seesBuckets
+            ? "Restore objects and buckets, or return a bucket to an earlier state."
+            : "Restore your buckets here, and objects on the tab “Deleted data” of their bucket."
+        }
       />
       <SimpleGrid cols={{ base: 1, md: 2 }} style={{ alignItems: "start" }}>
-        <InBuckets />
+        {seesBuckets && <InBuckets />}
         <DeletedBuckets />
       </SimpleGrid>
     </>
@@ -72,7 +77,7 @@ function InBuckets() {
 }
 
 function DeletedBuckets() {
-  const admin = useSession().role === "admin";
+  const restores = useSession().methods.Undelete !== undefined;
   const buckets = useQuery({
     queryKey: [BUCKETS, undefined, "deleted buckets"],
     queryFn: async () => (await callAdmin("ListDeletedBuckets")).buckets,
@@ -85,7 +90,9 @@ function DeletedBuckets() {
           <Name>{name}</Name>
         </Text>
       }
-      restore={admin && { label: name, disabled: name_taken, run: () => openUndelete({ bucket: name, bucketId: id }) }}
+      restore={
+        restores && { label: name, disabled: name_taken, run: () => openUndelete({ bucket: name, bucketId: id }) }
+      }
     >
       Deleted {formatShortTime(deleted_unix_ms)} · kept until{" "}
       {retained ? "an administrator frees it" : formatShortTime(expires_unix_ms)}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Grid, Stack } from "@mantine/core";
-import { useSession } from "../../api";
+import { useSees, useSession } from "../../api";
 import { EarlierState } from "../history/EarlierState";
 import { ListedViews } from "../history/ListedViews";
 import { Snapshots } from "../history/Snapshots";
@@ -12,6 +12,8 @@ import { UndoWindow } from "./UndoWindow";
 /** Every way to get back what a bucket had. */
 export function DeletedTab({ bucket }: { bucket: string }) {
   const { role } = useSession();
+  const seesSnapshots = useSees("ListSnapshots");
+  const seesWindow = useSees("ListBuckets");
   const versioned = useMayHaveVersions(bucket);
   const fork = useFork(bucket);
   const hasViews = versioned && !fork;
@@ -23,13 +25,13 @@ export function DeletedTab({ bucket }: { bucket: string }) {
       <Grid.Col span={{ base: 12, md: 5 }}>
         <Stack>
           {(hasViews || role === "admin") && <EarlierState bucket={bucket} hasViews={hasViews} />}
-          {hasViews && role !== "user" && (
+          {hasViews && seesSnapshots && (
             <Stack data-setting="snapshots and views">
               <Snapshots bucket={bucket} />
               <ListedViews bucket={bucket} />
             </Stack>
           )}
-          {role !== "user" && <UndoWindow bucket={bucket} />}
+          {seesWindow && <UndoWindow bucket={bucket} />}
         </Stack>
       </Grid.Col>
     </Grid>

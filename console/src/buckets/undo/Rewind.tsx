@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Text, TextInput } from "@mantine/core";
-import { useInputState } from "@mantine/hooks";
+import { Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
 import { streamAdmin } from "../../api";
@@ -10,6 +9,7 @@ import { formatExactTime, localTime } from "../../ui";
 import { TimeField } from "../history/TimeField";
 import { useUsage } from "../queries";
 import { BulkForm } from "./BulkForm";
+import { usePrefixField } from "./usePrefixField";
 import { useUndoNotice } from "./window";
 
 /** Asks for the time, unless `moment` is a snapshot. */
@@ -21,7 +21,7 @@ function Rewind({ bucket, at_unix_ms, snapshot }: Moment) {
   const usage = useUsage(bucket).data?.[0];
   const notice = useUndoNotice(bucket);
   const [time, setTime] = useState<string>();
-  const [prefix, setPrefix] = useInputState("");
+  const { prefix, field } = usePrefixField();
   // The field has no milliseconds.
   const unixMs = time === undefined ? at_unix_ms : Date.parse(time);
   const request = { target: `${bucket}/${prefix}`, ...(snapshot ? { snapshot } : { to_unix_ms: unixMs }) };
@@ -41,13 +41,7 @@ function Rewind({ bucket, at_unix_ms, snapshot }: Moment) {
           onChange={setTime}
         />
       )}
-      <TextInput
-        label="Prefix"
-        placeholder="The whole bucket"
-        autoCapitalize="none"
-        value={prefix}
-        onChange={setPrefix}
-      />
+      {field}
     </BulkForm>
   );
 }

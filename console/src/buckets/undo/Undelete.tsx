@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Checkbox, Group, Radio, Text, TextInput } from "@mantine/core";
+import { Checkbox, Group, Radio, Text } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
 import { streamAdmin } from "../../api";
 import { TimeField } from "../history/TimeField";
 import { BulkForm } from "./BulkForm";
+import { usePrefixField } from "./usePrefixField";
 
 interface Props {
   bucket: string;
@@ -23,7 +24,7 @@ export function openUndelete(props: Props) {
 }
 
 function Undelete({ bucket, prefix: firstPrefix = "", versioned, bucketId }: Props) {
-  const [prefix, setPrefix] = useInputState(firstPrefix);
+  const { prefix, field } = usePrefixField(firstPrefix);
   const [scope, setScope] = useState("last");
   const [since, setSince] = useState("");
   const [expired, setExpired] = useInputState(false);
@@ -41,13 +42,7 @@ function Undelete({ bucket, prefix: firstPrefix = "", versioned, bucketId }: Pro
           ? "The bucket comes back with its settings, objects and versions."
           : "Deleted objects come back as they were. Keys that have an object now are skipped."}
       </Text>
-      <TextInput
-        label="Prefix"
-        placeholder="The whole bucket"
-        autoCapitalize="none"
-        value={prefix}
-        onChange={setPrefix}
-      />
+      {field}
       <Radio.Group label="What to restore" value={scope} onChange={setScope}>
         <Group mt={4}>
           <Radio value="last" label="The last deletion" />

@@ -5,7 +5,7 @@ import { callAdmin } from "../../api";
 import type { DeletedObject } from "../../api/admin_types";
 import { listDeleteMarkers } from "../../s3/listing";
 import type { Query } from "../../s3/target";
-import { BUCKETS, useMayHaveVersions, useUsage, useVersioning } from "../queries";
+import { BUCKETS, useMayHaveVersions, useRights, useUsage, useVersioning } from "../queries";
 
 const PAGE_ROWS = 50;
 
@@ -27,6 +27,7 @@ async function listUndoPage(target: string, from: string | undefined, signal: Ab
 /** Delete markers and undo entries as one list. A key may have the right to only one of them. */
 export function useDeleted(bucket: string, prefix: string) {
   const usage = useUsage(bucket);
+  const rights = useRights(bucket);
   const versioning = useVersioning(bucket);
   const markers = useInfiniteQuery({
     queryKey: [BUCKETS, bucket, "markers", prefix],
@@ -40,7 +41,7 @@ export function useDeleted(bucket: string, prefix: string) {
     queryFn: ({ pageParam, signal }) => listUndoPage(`${bucket}/${prefix}`, pageParam, signal),
     initialPageParam: undefined as string | undefined,
     getNextPageParam: (page) => page.next_page_token || undefined,
-    enabled: usage.data?.[0]?.undo !== undefined,
+    enabled: (rights.undo ?? usage.data?.[0]?.undo) !== undefined,
   });
   const marked = markers.data?.pages.flatMap(({ entries }, page) =>
     entries.map(({ key, modifiedMs }) => ({ page, key, removedMs: modifiedMs })),
@@ -55,8 +56,9 @@ export function useDeleted(bucket: string, prefix: string) {
   const unfinished = [markers, kept].filter((query) => query.hasNextPage);
   return {
     rows,
+    listsUndo: kept.isEnabled,
     error: markers.error ?? kept.error ?? usage.error,
-    isLoading: [usage, versioning, markers, kept].some((query) => query.isLoading),
+    isLoading: [usage, rights, versioning, markers, kept].some((query) => query.isLoading),
     isFetching: markers.isFetching || kept.isFetching,
     hasMore: unfinished.length > 0,
     loadMore: () => Promise.all(unfinished.map((query) => query.fetchNextPage())),

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { notifications } from "@mantine/notifications";
-import { ApiError, collectAdmin, useSession } from "../../api";
+import { collectAdmin } from "../../api";
 import type { UndeleteRequest } from "../../api/admin_types";
+import { hasStatus } from "../../s3/error";
 import { listVersionsOf } from "../../s3/listing";
 import { headObject, restoreVersion } from "../../s3/objects";
 import type { ObjectRef } from "../../s3/target";
 import { confirm } from "../../ui";
 import { visibleName } from "../Name";
-import { useChange, useVersioning } from "../queries";
+import { useChange, useRights, useVersioning } from "../queries";
 import type { Deleted } from "./useDeleted";
 import { useUndoNotice } from "./window";
 
@@ -23,7 +24,7 @@ async function undelete(request: UndeleteRequest): Promise<boolean> {
 function mayExist(object: ObjectRef): Promise<boolean> {
   return headObject(object).then(
     () => true,
-    (error) => !(error instanceof ApiError && error.status === 404),
+    (error) => !hasStatus(error, 404),
   );
 }
 
@@ -37,7 +38,7 @@ async function hiddenVersion({ bucket, key }: ObjectRef): Promise<ObjectRef> {
 }
 
 export function useRestore(bucket: string) {
-  const admin = useSession().role === "admin";
+  const undoes = useRights(bucket).undo !== undefined;
   const versioned = useVersioning(bucket).data === "Enabled";
   const notice = useUndoNotice(bucket, "here");
   return useChange(async ({ key, undo }: Deleted) => {
@@ -54,8 +55,8 @@ export function useRestore(bucket: string) {
       const version = await hiddenVersion({ bucket, key });
       const message = `Unless versioning is enabled, this replaces the version that has the id “null”. ${notice}`;
       if (!versioned && !(await confirm({ title: "Restore this object?", message, action: "Restore" }))) return;
-      // Unlike a copy through S3, Undelete takes objects of any size.
-      await (admin && versioned ? undelete({ ...request, expired: true }) : restoreVersion(version));
+      // Undelete removes the marker, so it needs no copy.
+      await (undoes && versioned ? undelete({ ...request, expired: true }) : restoreVersion(version));
     }
     notifications.show({ message: `Restored ${name}` });
   });

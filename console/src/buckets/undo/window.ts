@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { useSession } from "../../api";
 import { formatCount } from "../../ui";
-import { useUsage } from "../queries";
+import { useRights, useUsage } from "../queries";
 
 const UNITS = [
   ["day", 86_400_000],
@@ -18,13 +17,14 @@ export function windowText(ms: number): string {
 
 /** A sentence on whether, and for how long, what is now removed from `bucket` can be restored. */
 export function useUndoNotice(bucket: string, where = "under “Deleted data”"): string {
-  const { role } = useSession();
-  const { data, isLoading } = useUsage(bucket);
-  if (isLoading) return "";
-  if (!data) return "This may be final: only an administrator can undo it, and only if the bucket has an undo window.";
-  const windowMs = data[0]?.undo?.window_ms;
-  if (!windowMs) return "This cannot be undone.";
-  const who = role === "admin" ? "You" : "An administrator";
-  const early = data[0]?.undo?.is_default ? ", or less if the store needs the space" : "";
-  return `${who} can undo this ${where} for up to ${windowText(windowMs)}${early}.`;
+  const rights = useRights(bucket);
+  const usage = useUsage(bucket);
+  if (rights.isLoading || usage.isLoading) return "";
+  const undo = rights.undo ?? usage.data?.[0]?.undo;
+  if (!undo)
+    return "This may be final: only the bucket's owner or an administrator can undo it, within its undo window.";
+  if (!undo.window_ms) return "This cannot be undone.";
+  const who = rights.undo ? "You" : "The bucket's owner or an administrator";
+  const early = undo.is_default ? ", or less if the store needs the space" : "";
+  return `${who} can undo this ${where} for up to ${windowText(undo.window_ms)}${early}.`;
 }

@@ -7,6 +7,7 @@ import { IconCloudUpload, IconFolderUp, IconUpload } from "@tabler/icons-react";
 import { type ChangeEvent, useRef } from "react";
 import { Upload } from "../../s3/upload";
 import { Name } from "../Name";
+import { droppedFiles } from "./dropped";
 import { useUploads } from "./useUploads";
 
 // A chosen directory sets webkitRelativePath. A drop sets path, to "/directory/file" or "./file".
@@ -47,7 +48,7 @@ export function UploadControls({ bucket, directory }: { bucket: string; director
       >
         Upload files
       </Button>
-      <Dropzone.FullScreen onDrop={upload} activateOnKeyboard={false} aria-hidden>
+      <Dropzone.FullScreen onDrop={upload} getFilesFromEvent={droppedFiles} activateOnKeyboard={false} aria-hidden>
         <Stack align="center" justify="center" h="85vh" gap="xs">
           <IconCloudUpload size={64} stroke={1.2} color="var(--mantine-color-anchor)" />
           <Text size="xl" fw={600}>
