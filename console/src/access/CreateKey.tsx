@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Alert, Button, Checkbox, Stack, TagsInput, Text } from "@mantine/core";
+import { Alert, Button, Stack, Text } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { useLayoutEffect, useState } from "react";
 import { callAdmin, useSession } from "../api";
 import type { AccessKey } from "../api/admin_types";
-import { formatTime } from "../ui";
+import { formatTime, useUnsaved } from "../ui";
 import { AccountSelect } from "./AccountSelect";
 import { CopyField } from "./forms/CopyField";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
 import { type KeyDetails, KeyFields, keyLabels } from "./KeyFields";
-import { STORE_ACCOUNT, useAccessChange, useBucketNames, useIsStore } from "./queries";
+import { STORE_ACCOUNT, useAccessChange, useIsStore } from "./queries";
 
 const modalId = "create-key";
 
@@ -23,16 +23,20 @@ export function openCreateKey(account: string) {
 
 function CreateKey({ initialAccount }: { initialAccount: string }) {
   const [account, setAccount] = useInputState(initialAccount);
-  const [buckets, setBuckets] = useState<string[]>([]);
-  const [details, setDetails] = useState<KeyDetails>({ name: "", description: "", expires: "", policy: "" });
+  const [details, setDetails] = useState<KeyDetails>({
+    name: "",
+    description: "",
+    expires: "",
+    policy: "",
+    buckets: [],
+    read_only: false,
+  });
   const admin = useSession().role === "admin";
   const isStore = useIsStore();
-  const [readOnly, setReadOnly] = useInputState(false);
-  const names = useBucketNames().data;
   const create = useAccessChange(() => {
     const user = account === STORE_ACCOUNT ? undefined : account;
     const expires = details.expires.trim().replace(/^never$/i, "") || undefined;
-    const request = { ...details, policy: details.policy.trim(), user, buckets, expires, read_only: readOnly };
+    const request = { ...details, policy: details.policy.trim(), user, expires };
     return callAdmin("CreateKey", request, keyLabels);
   });
   if (create.data) return <Secret created={create.data} />;
@@ -51,14 +55,6 @@ function CreateKey({ initialAccount }: { initialAccount: string }) {
         />
       )}
       <KeyFields details={details} onChange={setDetails} expiresPlaceholder="Never" />
-      <TagsInput
-        label="Limit to buckets"
-        placeholder={buckets.length > 0 ? "" : "All buckets, including new ones"}
-        data={names}
-        value={buckets}
-        onChange={setBuckets}
-      />
-      <Checkbox label="Read-only" checked={readOnly} onChange={setReadOnly} />
       <DialogButtons action="Create" mutation={create} />
     </Form>
   );
@@ -67,6 +63,7 @@ function CreateKey({ initialAccount }: { initialAccount: string }) {
 function Secret({ created }: { created: AccessKey }) {
   // Only "Done" closes the dialog, because the secret is then gone.
   useLayoutEffect(() => modals.updateModal({ modalId, closeOnEscape: false, withCloseButton: false }), []);
+  useUnsaved("The secret key cannot be shown again.");
   return (
     <Stack gap="sm">
       <Alert color="orange">Copy the secret key now. It cannot be shown again.</Alert>

@@ -16,11 +16,11 @@ export function openEditKey(key: AccessKey) {
 }
 
 function EditKey({ stored }: { stored: AccessKey }) {
-  const { id, name = "", description = "", policy = "", expires_unix_ms } = stored;
-  const initial = { name, description, expires: "", policy: readable(policy) };
+  const { id, name = "", description = "", policy = "", expires_unix_ms, buckets, read_only } = stored;
+  const initial = { name, description, expires: "", policy: readable(policy), buckets, read_only };
   const [details, setDetails] = useState<KeyDetails>(initial);
   const save = useAccessChange(async () => {
-    const changed = (field: keyof KeyDetails) =>
+    const changed = (field: "name" | "description" | "policy") =>
       details[field] === initial[field] ? undefined : details[field].trim();
     const request = {
       id,
@@ -28,6 +28,8 @@ function EditKey({ stored }: { stored: AccessKey }) {
       description: changed("description"),
       policy: changed("policy"),
       expires: details.expires.trim() || undefined,
+      buckets: details.buckets === buckets ? undefined : { names: details.buckets },
+      read_only: details.read_only === read_only ? undefined : details.read_only,
     };
     await saveAdmin("UpdateKey", stored, request, keyLabels);
   });
@@ -36,6 +38,7 @@ function EditKey({ stored }: { stored: AccessKey }) {
       <KeyFields
         details={details}
         onChange={setDetails}
+        storedBuckets={buckets}
         expiresPlaceholder={`Unchanged: ${expires_unix_ms ? formatTime(expires_unix_ms) : "never"}`}
       />
       <DialogButtons action="Save" mutation={save} />

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { TextInput } from "@mantine/core";
+import { Checkbox, TagsInput, TextInput } from "@mantine/core";
 import { PolicyField } from "./forms/PolicyField";
+import { useBucketNames, without } from "./queries";
 
 /** What can be given for a new key and changed later. */
 export interface KeyDetails {
@@ -9,6 +10,8 @@ export interface KeyDetails {
   description: string;
   expires: string;
   policy: string;
+  buckets: string[];
+  read_only: boolean;
 }
 
 export const keyLabels = {
@@ -25,10 +28,14 @@ interface Props {
   onChange: (details: KeyDetails) => void;
   /** What an empty expiry means. */
   expiresPlaceholder: string;
+  /** Those that the key is limited to already. */
+  storedBuckets?: string[];
 }
 
-export function KeyFields({ details, onChange, expiresPlaceholder }: Props) {
-  const text = (field: keyof KeyDetails) => ({
+export function KeyFields({ details, onChange, expiresPlaceholder, storedBuckets = [] }: Props) {
+  const names = useBucketNames().data;
+  const unknown = names ? without(details.buckets, [...names, ...storedBuckets]).join(", ") : "";
+  const text = (field: "name" | "description" | "expires") => ({
     value: details[field],
     onChange: (event: { target: HTMLInputElement }) => onChange({ ...details, [field]: event.target.value }),
   });
@@ -49,6 +56,26 @@ export function KeyFields({ details, onChange, expiresPlaceholder }: Props) {
         minRows={2}
         value={details.policy}
         onChange={(policy) => onChange({ ...details, policy })}
+      />
+      <TagsInput
+        label="Limit to buckets"
+        placeholder={details.buckets.length > 0 ? "" : "All buckets, including new ones"}
+        data={names}
+        value={details.buckets}
+        onChange={(buckets) => onChange({ ...details, buckets })}
+      />
+      {unknown && (
+        <Checkbox
+          key={unknown}
+          required
+          className="wrap"
+          label={`No such bucket is listed: ${unknown}. Use the name anyway`}
+        />
+      )}
+      <Checkbox
+        label="Read-only"
+        checked={details.read_only}
+        onChange={({ target }) => onChange({ ...details, read_only: target.checked })}
       />
     </>
   );

@@ -30,9 +30,7 @@ export function Users() {
     return confirm({ title: `${action} this user?`, message, action });
   };
   const remove = async ({ name }: User) => {
-    if (
-      await ask(name, "Remove", "Policies and grants that name this user will apply to a later user of the same name.")
-    )
+    if (await ask(name, "Remove", "A later user of the same name does not get this user's policies and grants."))
       change.mutate(() => callAdmin("RemoveUser", { name }));
   };
   const toggle = async (user: User) => {
@@ -154,7 +152,7 @@ export function Users() {
                 <Table aria-label="Users" style={{ overflowWrap: "anywhere" }}>
                   <Table.Thead>
                     <Table.Tr>
-                      <Table.Th>Name</Table.Th>
+                      <Table.Th w="40%">Name</Table.Th>
                       <Table.Th visibleFrom="xs">Own buckets</Table.Th>
                       <Table.Th>Policies</Table.Th>
                       <Table.Th visibleFrom="sm">Groups</Table.Th>

@@ -2,6 +2,7 @@
 
 import { button, dialog, fillBucket, panel, rows } from "../buckets/helpers";
 import { expect, test } from "../support/fixtures";
+import { rootKey } from "../support/store";
 
 test("a new user gets a bucket and a key, whose secret is shown once", async ({ page, open, api, store }) => {
   await fillBucket(api, "assigned", ["a.txt"]);
@@ -88,8 +89,15 @@ test("a user's policy is validated and saved, and the explainer names its statem
   await button(page, "Explain").click();
   await expect(panel(page, "Decision")).toContainText("Denied");
   await page.getByLabel("Condition keys").fill("s3:prefix=paul/");
+  await expect(panel(page, "Decision")).not.toContainText("Denied");
   await button(page, "Explain").click();
   await expect(panel(page, "Decision")).toContainText(/Allowed.*statement 2 \(OwnListing\)/);
+  await page.getByRole("combobox", { name: "Operation or action" }).fill("s3:PutObject");
+  await page.getByLabel("Resource").fill("home/paul/a");
+  const denial = { Effect: "Deny", Principal: "*", Action: "s3:PutObjectAcl", Resource: "arn:aws:s3:::home/*" };
+  await api.s3("PUT", "/home?policy", JSON.stringify({ Statement: denial }));
+  await button(page, "Explain").click();
+  await expect(panel(page, "Decision")).toContainText(/Allowed.*s3:PutObjectAcl Denied/);
   await page.getByLabel("Version id").fill("not a version");
   await button(page, "Explain").click();
   await expect(panel(page, "Decision")).toContainText("Version id is not a version id");
@@ -101,4 +109,51 @@ test("a user's policy is validated and saved, and the explainer names its statem
   expect((await store.ballast("user", "list")).flat()).toContainEqual(
     expect.objectContaining({ name: "paul", has_policy: false }),
   );
+});
+
+test("a key's limits are edited, and its row says what holds @full", async ({ page, open, api, store }) => {
+  await fillBucket(api, "limited", []);
+  await store.ballast("user", "create", "kim");
+  const { access_key: id } = await store.createKey("--user", "kim");
+  await open("/access/keys");
+  await expect(button(page, `Remove ${rootKey.access_key}`)).toBeVisible();
+  await expect(button(page, `Disable ${rootKey.access_key}`)).toBeHidden();
+  await button(page, `Edit ${id}`).click();
+  const buckets = page.getByRole("combobox", { name: "Limit to buckets" });
+  for (const name of ["limited", "limitde"]) await buckets.pressSequentially(`${name}\n`);
+  await page.getByLabel("Read-only").check();
+  await button(page, "Save").click();
+  await expect(page.getByLabel("No such bucket is listed: limitde")).toBeFocused();
+  await buckets.press("Backspace");
+  await button(page, "Save").click();
+  await expect(page.getByRole("row", { name: id })).toContainText("Read-onlyOnly limited");
+  await store.ballast("user", "disable", "kim");
+  await page.reload();
+  await expect(page.getByRole("row", { name: id })).toContainText("User disabled");
+});
+
+test("a long name leaves room for the other columns, and a badge is legible @full", async ({ page, open, api }) => {
+  await api.admin("CreateUser", { name: "long", display_name: "W".repeat(120) });
+  await api.admin("AttachPolicies", { user: "long", attach: ["readwrite"] });
+  await open("/access/users");
+  const link = page.getByRole("row", { name: /^long/ }).getByRole("link", { name: "readwrite" });
+  expect((await link.boundingBox())?.height).toBeLessThan(30);
+  await page.getByRole("tab", { name: "Keys" }).click();
+  const contrast = await page
+    .locator(".mantine-Badge-root", { hasText: "Full access" })
+    .first()
+    .evaluate((badge) => {
+      const canvas = document.createElement("canvas").getContext("2d") as CanvasRenderingContext2D;
+      const luminance = (color: string) => {
+        canvas.fillStyle = color;
+        canvas.fillRect(0, 0, 1, 1);
+        const [r = 0, g = 0, b = 0] = [...canvas.getImageData(0, 0, 1, 1).data].map(
+          (v) => ((v / 255 + 0.055) / 1.055) ** 2.4,
+        );
+        return 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
+      };
+      const { backgroundColor, color } = getComputedStyle(badge);
+      return luminance(backgroundColor) / luminance(color);
+    });
+  expect(contrast).toBeGreaterThan(4.5);
 });
