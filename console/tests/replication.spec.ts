@@ -31,6 +31,11 @@ test("buckets are copied to another store, and what fails is named @full", async
   await button(rule, "Add").click();
   await expect(rule.getByRole("alert")).toContainText(/signature/i);
   await page.reload();
+  await expect(panel(page, "Destinations")).toContainText("Not tested by any rule");
+  await button(page, "Actions for offsite").click();
+  await page.getByRole("menuitem", { name: "Probe again" }).click();
+  await expect(page.getByRole("alert").filter({ hasText: "The probe of offsite failed" })).toContainText(/signature/i);
+  await page.reload();
   await button(page, "Actions for offsite").click();
   await page.getByRole("menuitem", { name: "Edit" }).click();
   await page.getByLabel("Secret key").fill(rootKey.secret_key);
@@ -45,6 +50,17 @@ test("buckets are copied to another store, and what fails is named @full", async
   const summary = panel(page, "State of replication");
   await expect(summary).toContainText(/Up to date.*Complete up to/);
   expect(await read(copyApi, "/photos-copy/old")).toBe("old");
+  await expect(panel(page, "Destinations")).toContainText("Up to date");
+
+  await copyApi.s3("DELETE", "/photos-copy/old");
+  await button(page, "Actions for photos to offsite/photos-copy").click();
+  await page.getByRole("menuitem", { name: "Verify" }).click();
+  await page.getByLabel("Send again").check();
+  await button(page, "Verify").click();
+  await expect(page.getByRole("dialog").getByRole("alert")).toContainText(/differs.*1 missing, 1 being sent again/);
+  await expect(button(page, "Verify")).toBeEnabled();
+  await page.keyboard.press("Escape");
+  await expect(() => copyApi.s3("HEAD", "/photos-copy/old")).toPass();
 
   await copy.ballast("bucket", "quota", "photos-copy", "1");
   await expect

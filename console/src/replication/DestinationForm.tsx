@@ -47,7 +47,7 @@ function DestinationForm({ stored, onSaved }: { stored?: Destination; onSaved?: 
     const settings: DestinationSettings = {
       url: url.trim(),
       access_key_id: key.trim(),
-      secret_access_key: secret || undefined,
+      secret_access_key: secret.trim() || undefined,
       region: region.trim() || undefined,
       authorities: authorities.trim() ? authorities : undefined,
       bandwidth_bytes_per_second: bandwidth === undefined ? undefined : Math.ceil(Number(bandwidth) * MIB),

@@ -1,24 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Badge, Button, Group, Menu, Table, Text } from "@mantine/core";
+import { notifications } from "@mantine/notifications";
 import { IconPlus } from "@tabler/icons-react";
 import { Loaded } from "../access/forms/Loaded";
 import { Paged } from "../access/forms/Paged";
 import { RowMenu } from "../access/forms/RowMenu";
 import { callAdmin, NOTHING_EDITED, saveAdmin, useSession } from "../api";
 import type { Destination } from "../api/admin_types";
-import { confirm, ErrorAlert, formatBytes, formatCount, notifyWarnings, Panel, WarningAlerts } from "../ui";
+import {
+  confirm,
+  ErrorAlert,
+  formatBytes,
+  formatCount,
+  notifyError,
+  notifyWarnings,
+  Panel,
+  WarningAlerts,
+} from "../ui";
 import { openDestination } from "./DestinationForm";
 import { Limitations } from "./Limitations";
-import { useDestinations, useReplicationChange } from "./queries";
+import { stateOf } from "./progress";
+import { useDestinations, useProgress, useReplicationChange } from "./queries";
 
 export function Destinations() {
   const admin = useSession().role === "admin";
   const destinations = useDestinations();
   const removal = useReplicationChange((name: string) => callAdmin("RemoveDestination", { name }));
   const probe = useReplicationChange(async (name: string) => {
-    notifyWarnings((await saveAdmin("SetDestination", NOTHING_EDITED, { name, probe: true })).warnings);
+    try {
+      notifyWarnings((await saveAdmin("SetDestination", NOTHING_EDITED, { name, probe: true })).warnings);
+      notifications.show({ message: `${name} responds, and accepts the access key` });
+    } catch (error) {
+      notifyError(error, `The probe of ${name} failed`);
+    }
   });
+  const progress = useProgress();
+  // Only a rule sends requests, so without one nothing is known of the address and the secret.
+  const stateOfDestination = ({ name, buckets, all_buckets }: Destination) => {
+    if (buckets.length === 0 && !all_buckets) return { label: "Not tested by any rule", color: "gray" };
+    const { targets = [], settings = [] } = (!progress.error && progress.data) || {};
+    return stateOf([...targets, ...settings].filter(({ destination }) => destination === name));
+  };
   const remove = async ({ name }: Destination) => {
     const message = `No rule may use ${name}. Its access key is forgotten here, and its objects stay there.`;
     if (await confirm({ title: "Remove this destination?", message, action: "Remove" })) removal.mutate(name);
@@ -26,6 +49,7 @@ export function Destinations() {
 
   const row = (destination: Destination) => {
     const { name, url, access_key_id, bandwidth_bytes_per_second: bandwidth } = destination;
+    const state = stateOfDestination(destination);
     return (
       <Table.Tr key={name}>
         <Table.Td>
@@ -33,6 +57,7 @@ export function Destinations() {
             <Text size="sm" fw={600}>
               {name}
             </Text>
+            <Badge color={state.color}>{state.label}</Badge>
             {destination.allow_plaintext && <Badge color="orange">Plain text allowed</Badge>}
           </Group>
           <Text size="xs" c="dimmed">
@@ -66,7 +91,7 @@ export function Destinations() {
   );
   return (
     <Panel title="Destinations" aside={admin && add}>
-      <ErrorAlert error={removal.error ?? probe.error} />
+      <ErrorAlert error={removal.error} />
       <WarningAlerts warnings={destinations.data?.warnings} />
       <Loaded query={destinations}>
         {(all) => (

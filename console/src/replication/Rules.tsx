@@ -13,6 +13,7 @@ import { openAddRule } from "./AddRule";
 import { idOf } from "./progress";
 import { useProgress, useReplicationChange, useRules } from "./queries";
 import { SettingsState, TargetProgress } from "./TargetProgress";
+import { openVerify } from "./Verify";
 
 function scopeOf({ rules, all }: ReplicationTarget): string {
   if (rules.length === 0) return all ? "Excluded from the rule for all buckets" : "Bound, but without a rule";
@@ -46,7 +47,8 @@ export function Rules({ title, bucket }: { title: string; bucket?: string }) {
   const removal = useReplicationChange(async (request: RemoveReplicationRequest) => {
     notifyWarnings((await callAdmin("RemoveReplication", request)).warnings);
   });
-  const removeMenu = (name: string, request: RemoveReplicationRequest) => {
+  const menu = (name: string, request: RemoveReplicationRequest) => {
+    const { bucket: source, destination = "" } = request;
     const message = `This stops copying ${name}. Pending changes are not sent. The destination keeps its objects.`;
     const remove = async () => {
       if (await confirm({ title: "Remove this rule?", message, action: "Remove" })) removal.mutate(request);
@@ -54,6 +56,7 @@ export function Rules({ title, bucket }: { title: string; bucket?: string }) {
     return (
       admin && (
         <RowMenu name={name}>
+          {source && <Menu.Item onClick={() => openVerify(source, destination)}>Verify the copy…</Menu.Item>}
           <Menu.Item color="red" onClick={remove}>
             Remove
           </Menu.Item>
@@ -71,7 +74,7 @@ export function Rules({ title, bucket }: { title: string; bucket?: string }) {
         </Text>
         <SettingsState progress={current?.settings.find((one) => one.destination === destination)} />
       </Table.Td>
-      {removeMenu(`all buckets to ${destination}`, { all: true, destination })}
+      {menu(`all buckets to ${destination}`, { all: true, destination })}
     </Table.Tr>
   );
   const row = (target: ReplicationTarget) => {
@@ -87,7 +90,7 @@ export function Rules({ title, bucket }: { title: string; bucket?: string }) {
           </Text>
           {own && <TargetProgress progress={own} />}
         </Table.Td>
-        {excluded ? <Table.Td /> : removeMenu(idOf(target), { bucket, destination, remote_bucket })}
+        {excluded ? <Table.Td /> : menu(idOf(target), { bucket, destination, remote_bucket })}
       </Table.Tr>
     );
   };
