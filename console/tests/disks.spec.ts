@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { rename } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import type { Server } from "../src/api/admin_types";
+import type { Machine, Server } from "../src/api/admin_types";
 import { editResponses } from "./support/admin";
 import { Api } from "./support/api";
 import { expect, test } from "./support/fixtures";
@@ -37,7 +37,7 @@ test("a lost disk with markup in its name is reported and can be removed", async
   await expect(warning).toContainText("ballast disk remove");
   await warning.getByRole("link", { name: "Show disk" }).click();
   const details = page.getByRole("dialog", { name: markup });
-  await expect(details).toContainText("Failed");
+  await expect(details).toContainText(/ballast disk add .*Failed/);
   await expect(details.getByRole("term").filter({ hasText: "Chunks" })).toHaveCount(0);
   await expect(page.locator("img[src=x]")).toHaveCount(0);
 
@@ -49,6 +49,31 @@ test("a lost disk with markup in its name is reported and can be removed", async
 
   await store.stop();
   await expect(page.getByRole("alert", { name: "This page is out of date" })).toContainText("does not respond");
+});
+
+test("disks and background work are not described by stale or ambiguous text @full", async ({
+  page,
+  startStore,
+  open,
+}) => {
+  const store = await startStore({ disks: ["m1/data", "m2/data"] });
+  await editResponses(page, "GetStatus", ({ servers, maintenance: [group] }) => {
+    Object.assign(servers[0]?.status ?? {}, { health: "stopping", liveness: "LIVENESS_SUSPECT" });
+    Object.assign(group?.state?.repair ?? {}, { chunks_one_left: 5, blocked: ["remove the lost one"] });
+    const protection = { converting: true, shards_left: 1, shards_total: 4, bytes_converted: 717 << 20 };
+    Object.assign(group?.state ?? {}, { protection });
+  });
+  await open("/disks", { store });
+  await expect(page.locator(".disk-name")).toHaveText(["m1/data", "m2/data"]);
+  await expect(page.getByRole("main")).toContainText(/Repairing 5 chunks.*3 of 4 shards converted/);
+  await page.getByRole("link", { name: /Unhealthy/i }).click();
+  await expect(page.getByRole("dialog")).toContainText("Problem: its server has been stopped");
+  await editResponses(page, "ListNodes", ({ nodes }) =>
+    nodes.push({ name: "first", address: store.cluster } as Machine),
+  );
+  await open("/groups", { store });
+  await expect(page.getByRole("cell", { name: /^first 127/ })).toHaveCount(2);
+  await page.unrouteAll({ behavior: "ignoreErrors" });
 });
 
 test("metadata directories are shown with their state, and failed disks are not among them @full", async ({

@@ -76,7 +76,9 @@ function conditionOf(
   if (!report) return ["starting", ""];
   const { health, liveness, loading } = report;
   const complaint = health === "ok" || loading ? "" : health;
-  if (liveness === "LIVENESS_DEAD") return ["failed", complaint || "does not respond"];
+  // "stopping" is the last report of a server that is gone, and says nothing about the cause.
+  if (liveness === "LIVENESS_DEAD") return ["failed", (health !== "stopping" && complaint) || "does not respond"];
+  if (complaint === "stopping") return ["unhealthy", "its server has been stopped"];
   if (liveness === "LIVENESS_SUSPECT" || complaint) return ["unhealthy", complaint || "missed a heartbeat"];
   if (liveness !== "LIVENESS_ALIVE" || loading) return ["starting", ""];
   if (state === "SERVER_STATE_DRAINING") return [drain?.done ? "drained" : "draining", ""];
@@ -160,4 +162,11 @@ export function capacityOf(disks: Disk[]): { usedBytes: number; totalBytes: numb
     capacity.usedBytes -= Math.min(capacity.usedBytes, reclaimableBytes(report));
   }
   return capacity;
+}
+
+/** The shortest end of the disk's path that no other path of its machine has. */
+export function shortNameOf({ server, name }: Disk, ofMachine: Disk[]): string {
+  const others = ofMachine.map((disk) => `/${disk.server.name}`).filter((path) => path !== `/${server.name}`);
+  const ends = server.name.split("/").map((_, index, parts) => parts.slice(index).join("/"));
+  return ends.findLast((end) => end && !others.some((path) => path.endsWith(`/${end}`))) ?? name;
 }

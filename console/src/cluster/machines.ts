@@ -18,10 +18,17 @@ export interface Machine {
 
 export const byName = new Intl.Collator("en", { numeric: true }).compare;
 
-/** The disks of a node use the ports after its own, which tells apart several nodes on one host. */
-function nodeAt(address: string, nodesByHost: Map<string, ClusterNode[]>): ClusterNode | undefined {
-  const { host, port } = splitAddress(address);
-  return nodesByHost.get(host)?.findLast((node) => splitAddress(node.address).port < port);
+/** The servers of a node use its port and those after it, which tells apart several nodes on one host. */
+export function nodeFinder(nodes: ClusterNode[]): (address: string) => ClusterNode | undefined {
+  const nodesByHost = new Map<string, ClusterNode[]>();
+  for (const node of [...nodes].sort((a, b) => byName(a.address, b.address))) {
+    const { host } = splitAddress(node.address);
+    nodesByHost.set(host, [...(nodesByHost.get(host) ?? []), node]);
+  }
+  return (address) => {
+    const { host, port } = splitAddress(address);
+    return nodesByHost.get(host)?.findLast((node) => splitAddress(node.address).port <= port);
+  };
 }
 
 /** A data disk has no server id either while its chunk server is not running. */
@@ -32,16 +39,12 @@ function metadataDirectoriesOf(master: Master, disks: Disk[]): NodeStorageStatus
 }
 
 export function machinesOf(status: Status, disks: Disk[], nodes: ClusterNode[]): Machine[] {
-  const nodesByHost = new Map<string, ClusterNode[]>();
-  for (const node of [...nodes].sort((a, b) => byName(a.address, b.address))) {
-    const { host } = splitAddress(node.address);
-    nodesByHost.set(host, [...(nodesByHost.get(host) ?? []), node]);
-  }
+  const nodeAt = nodeFinder(nodes);
   const machines = new Map<string, Machine>();
   for (const disk of [...disks].sort((a, b) => byName(a.name, b.name))) {
     const { zone, address } = disk.server;
     const { host } = splitAddress(address);
-    const node = nodeAt(address, nodesByHost);
+    const node = nodeAt(address);
     const key = node ? `node ${node.id}` : `${host} ${zone}`;
     const name = node?.name ?? host;
     const machine = machines.get(key) ?? { key, name, host, zone, node, disks: [], metadataDirectories: [] };
@@ -50,7 +53,7 @@ export function machinesOf(status: Status, disks: Disk[], nodes: ClusterNode[]):
   }
   for (const master of status.members) {
     const { host } = splitAddress(master.address);
-    const node = nodeAt(master.address, nodesByHost);
+    const node = nodeAt(master.address);
     const machine = [...machines.values()].find((one) => one.host === host && one.node === node);
     machine?.metadataDirectories.push(...metadataDirectoriesOf(master, machine.disks));
   }

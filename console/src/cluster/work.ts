@@ -33,7 +33,11 @@ function repairTasks(status: Status, disks: Disk[]): Task[] {
   const cause = failed.length === 1 ? failed[0]?.name : formatCount(failed.length, "disk");
   const rate = sum(repairs, (repair) => repair.bytes_per_second);
   const blocked = repairs.flatMap((repair) => repair.blocked)[0];
-  const waiting = blocked !== undefined && sum(repairs, (repair) => repair.copies_under_way) === 0;
+  // After a disk's removal, stripes that are too wide are not repaired but converted, which rebuilds them.
+  const converts =
+    failed.length === 0 &&
+    maintenanceOf(status).some(({ protection }) => protection?.converting && !protection.waiting_for);
+  const waiting = blocked !== undefined && !converts && sum(repairs, (repair) => repair.copies_under_way) === 0;
   const why = failed.length > 0 ? `${cause} failed. ` : "";
   const left = `${formatBytes(sum(repairs, (repair) => repair.bytes_short))} to write`;
   return [
@@ -95,6 +99,7 @@ function conversionTasks(status: Status): Task[] {
   const groups = maintenanceOf(status).flatMap((group) => group.protection ?? []);
   const left = sum(groups, (group) => (group.converting ? group.shards_left : 0));
   if (left === 0) return [];
+  const total = sum(groups, (group) => group.shards_total);
   const waiting = groups.find((group) => group.waiting_for)?.waiting_for;
   return [
     {
@@ -102,8 +107,9 @@ function conversionTasks(status: Status): Task[] {
       kind: "conversion",
       title: "Converting stored data",
       reason: waiting ? `Waiting: ${waiting}` : "The protection setting or the number of disks changed.",
-      amount: `${formatBytes(sum(groups, (group) => group.bytes_converted))} converted`,
-      progressPct: 100 - (100 * left) / sum(groups, (group) => group.shards_total),
+      // Not bytes_converted, which includes earlier conversions.
+      amount: `${formatCount(total - left)} of ${formatCount(total, "shard")} converted`,
+      progressPct: 100 - (100 * left) / total,
       timeLeft: `${formatCount(left, "shard")} left`,
     },
   ];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Alert, Badge, Button, Group, List, Stack, Title } from "@mantine/core";
+import { Alert, Badge, Button, Code, Group, List, Stack, Title } from "@mantine/core";
 import { callAdmin, useSession } from "../api";
 import { conditions, type Disk, reclaimableBytes } from "../cluster/disks";
 import { useClusterChange, useLiveCall } from "../cluster/queries";
@@ -52,6 +52,23 @@ function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
   );
 }
 
+function Replacement({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
+  const path = disk.server.name;
+  const replaced = cluster.disks.some(
+    ({ id, name, condition }) => id !== disk.id && name === disk.name && condition !== "failed",
+  );
+  if (replaced) return <div>A new disk has its path. Remove this entry once the repair has finished.</div>;
+  return (
+    <List type="ordered" size="sm" mt="xs" aria-label="Replacement">
+      <List.Item>Mount an empty disk in its place, and create the same directory on it.</List.Item>
+      <List.Item>
+        On that machine, run <Code>sudo ballast disk add {path.startsWith("/") ? path : "PATH"}</Code>
+      </List.Item>
+      <List.Item>When the repair has finished, remove this entry.</List.Item>
+    </List>
+  );
+}
+
 export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: Cluster; onRemove: () => void }) {
   const { role } = useSession();
   const draining = disk.server.state === "SERVER_STATE_DRAINING";
@@ -74,7 +91,10 @@ export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: 
           Check the disk and its server's log.{" "}
           {cluster.status.redundancy?.objects_unavailable
             ? "Do not remove it: some objects cannot be read until failed disks return."
-            : "If it will not return, remove it."}
+            : "If it will not return, replace or remove it."}
+          {disk.condition === "failed" && !cluster.status.redundancy?.objects_unavailable && (
+            <Replacement disk={disk} cluster={cluster} />
+          )}
         </Alert>
       )}
       {disk.condition === "drained" && <Alert color="indigo">It holds no more data, and can be removed.</Alert>}

@@ -3,7 +3,7 @@
 import { ActionIcon, Badge, Group, Paper, Text, Title } from "@mantine/core";
 import { IconDatabase, IconServer, IconTrash } from "@tabler/icons-react";
 import { Link } from "react-router";
-import { capacityOf, conditions, type Disk } from "../cluster/disks";
+import { capacityOf, conditions, type Disk, shortNameOf } from "../cluster/disks";
 import type { Machine } from "../cluster/machines";
 import { formatBytes } from "../ui";
 import type { Flow } from "./flows";
@@ -12,7 +12,7 @@ import { describeDisk, Tank } from "./Tank";
 
 const flowLabels = { in: "Filling", out: "Emptying" };
 
-function DiskLink({ disk, flow }: { disk: Disk; flow?: Flow }) {
+function DiskLink({ disk, name, flow }: { disk: Disk; name: string; flow?: Flow }) {
   const healthy = disk.condition === "healthy";
   const activity = flow ? flowLabels[flow.direction] : formatBytes(disk.report?.capacity_bytes ?? 0);
   const description = describeDisk(disk, flow);
@@ -27,7 +27,7 @@ function DiskLink({ disk, flow }: { disk: Disk; flow?: Flow }) {
       <Tank disk={disk} flow={flow} large />
       <span className="disk-name">
         {disk.hasMetadata && <IconDatabase size={12} />}
-        {disk.server.name.split("/").at(-1) || disk.name}
+        {name}
       </span>
       <Text span size="xs" truncate fw={healthy ? 400 : 600} c={healthy ? "dimmed" : conditions[disk.condition].color}>
         {healthy ? activity : conditions[disk.condition].label}
@@ -77,7 +77,7 @@ export function MachineCard({ machine, flows, onRemove }: Props) {
       </Group>
       <div className="machine-disks">
         {disks.map((disk) => (
-          <DiskLink key={disk.id} disk={disk} flow={flows.get(disk.id)} />
+          <DiskLink key={disk.id} disk={disk} name={shortNameOf(disk, disks)} flow={flows.get(disk.id)} />
         ))}
       </div>
       {metadataDirectories.length > 0 && <MetadataDirectories directories={metadataDirectories} />}

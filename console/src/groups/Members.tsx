@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Badge, Table } from "@mantine/core";
+import { Badge, Table, Text } from "@mantine/core";
 import type { Controller, Master } from "../api/admin_types";
+import { nodeFinder } from "../cluster/machines";
+import { useNodes } from "../cluster/queries";
 import { formatCount } from "../ui";
 
 type Member = Controller | Master;
@@ -20,6 +22,7 @@ function troubleOf(member: Member): string {
 
 /** The masters of a group, or the shard controllers. */
 export function Members({ members }: { members: Member[] }) {
+  const nodeAt = nodeFinder(useNodes());
   return (
     <Table layout="fixed" horizontalSpacing={0} className="wrap">
       <Table.Thead>
@@ -32,7 +35,12 @@ export function Members({ members }: { members: Member[] }) {
       <Table.Tbody>
         {members.map((member) => (
           <Table.Tr key={member.address}>
-            <Table.Td>{member.address}</Table.Td>
+            <Table.Td>
+              <Text size="sm" fw={600}>
+                {nodeAt(member.address)?.name}
+              </Text>
+              {member.address}
+            </Table.Td>
             <Table.Td>
               <Badge color={member.status?.is_leader ? "sea" : "gray"}>
                 {member.status?.is_leader ? "leader" : member.role}
