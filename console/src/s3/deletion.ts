@@ -27,23 +27,42 @@ interface DeleteOptions {
   onBatch: (deleted: number, refusals: Refusal[]) => void;
 }
 
-type Target = { key: string; versionId?: string };
+interface Target {
+  key: string;
+  versionId?: string;
+  /** The object is deleted only if it still has the ETag and the time that these headers name. */
+  unchanged?: Headers;
+}
 
 const BATCH_MAX = 1000;
+export const CHANGED = "It was changed meanwhile.";
+
+/** Makes one request. It takes no signal: the server would finish it anyway, and a count must include it. */
+export async function deleteTargets(bucket: string, targets: Target[]): Promise<Refusal[]> {
+  if (targets.length === 0) return [];
+  const objects = targets.map(({ key, versionId, unchanged }) =>
+    element(
+      "Object",
+      element("Key", key),
+      optional("VersionId", versionId),
+      unchanged && element("ETag", unchanged.get("etag") ?? ""),
+      unchanged && element("LastModifiedTime", unchanged.get("last-modified") ?? ""),
+    ),
+  );
+  const body = element("Delete", element("Quiet", "true"), ...objects);
+  const root = await requestXml("POST", { bucket }, { query: { delete: "" }, body });
+  return children(root, "Error").map((error) => ({
+    key: text(error, "Key"),
+    message:
+      text(error, "Code") === "PreconditionFailed"
+        ? CHANGED
+        : describeError(text(error, "Code"), text(error, "Message")),
+  }));
+}
 
 async function deleteBatch(bucket: string, targets: Target[], { signal, onBatch }: DeleteOptions): Promise<void> {
   signal.throwIfAborted();
-  if (targets.length === 0) return;
-  const objects = targets.map(({ key, versionId }) =>
-    element("Object", element("Key", key), optional("VersionId", versionId)),
-  );
-  const body = element("Delete", element("Quiet", "true"), ...objects);
-  // Without the signal: the server would finish this batch anyway, and the count must include it.
-  const root = await requestXml("POST", { bucket }, { query: { delete: "" }, body });
-  const refusals = children(root, "Error").map((error) => ({
-    key: text(error, "Key"),
-    message: describeError(text(error, "Code"), text(error, "Message")),
-  }));
+  const refusals = await deleteTargets(bucket, targets);
   onBatch(targets.length - refusals.length, refusals);
 }
 

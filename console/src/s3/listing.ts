@@ -2,7 +2,7 @@
 
 import { request, rootIn } from "./request";
 import type { Query } from "./target";
-import { children, text } from "./xml";
+import { child, children, text } from "./xml";
 
 /** An object, a version or a delete marker. */
 export interface Entry {
@@ -13,6 +13,8 @@ export interface Entry {
   versionId?: string;
   isLatest: boolean;
   isDeleteMarker: boolean;
+  /** The ETag, size, time, class and encryption, as HEAD returns them. Only with `withHeaders`, and if the caller may read the object. */
+  headers?: Headers;
 }
 
 /** A directory if it has no entry. */
@@ -34,6 +36,7 @@ export interface ListOptions {
   delimiter?: string;
   /** List versions and delete markers, newest first for each key. */
   versions?: boolean;
+  withHeaders?: boolean;
   limit: number;
   /** The `next` of the previous page. */
   after?: Query;
@@ -46,6 +49,19 @@ function nameOf(parent: Element, name: string): string {
   return decodeURIComponent(text(parent, name));
 }
 
+function headersOf(element: Element): Headers | undefined {
+  const listed = child(element, "UserMetadata")?.children;
+  if (!listed) return undefined;
+  // The user's own values can have characters that Headers refuses.
+  const own = [...listed].filter(({ localName }) => /^x-amz-(?!meta-|website-)/i.test(localName));
+  return new Headers({
+    ...Object.fromEntries(own.map((one) => [one.localName, text(one)])),
+    etag: text(element, "ETag"),
+    "content-length": text(element, "Size"),
+    "last-modified": new Date(text(element, "LastModified")).toUTCString(),
+  });
+}
+
 function entryOf(element: Element): Entry {
   return {
     key: nameOf(element, "Key"),
@@ -54,6 +70,7 @@ function entryOf(element: Element): Entry {
     versionId: text(element, "VersionId") || undefined,
     isLatest: text(element, "IsLatest") !== "false",
     isDeleteMarker: element.localName === "DeleteMarker",
+    headers: headersOf(element),
   };
 }
 
@@ -75,7 +92,15 @@ function withoutDropped(xml: string, keep: (key: string) => boolean): string {
 export async function listPage(options: ListOptions): Promise<Page> {
   const { bucket, prefix, delimiter, versions = false, limit, after, signal, keep } = options;
   const kind = versions ? { versions: "" } : { "list-type": "2" };
-  const query = { ...kind, prefix, delimiter, "max-keys": String(limit), "encoding-type": "url", ...after };
+  const query = {
+    ...kind,
+    prefix,
+    delimiter,
+    "max-keys": String(limit),
+    "encoding-type": "url",
+    metadata: options.withHeaders ? "true" : undefined,
+    ...after,
+  };
   const xml = await (await request("GET", { bucket }, { query, signal })).text();
   const root = rootIn(keep ? withoutDropped(xml, keep) : xml);
   return {

@@ -2,12 +2,13 @@
 
 // Copies and moves objects. The store copies the data, in one request whatever its size.
 
-import type { Refusal } from "./deletion";
+import { CHANGED, deleteTargets, type Refusal } from "./deletion";
 import { hasStatus, isInterruption, retrying } from "./error";
 import { findRow, listPage } from "./listing";
 import { copyHeaders } from "./objects";
 import { request, requestXml } from "./request";
-import type { ObjectRef, Query } from "./target";
+import { Slots } from "./slots";
+import type { Query } from "./target";
 
 /** A key and its new key. If they end with a slash, they stand for all keys that start with them. */
 export interface Step {
@@ -34,7 +35,8 @@ export interface Progress {
 const REQUESTS_MAX = 4;
 // A missing right would otherwise be tried on every object.
 export const REFUSALS_MAX = 100;
-const CHANGED = "It was changed meanwhile, and stays here.";
+// A move deletes so many sources with one request.
+const BATCH_OBJECTS = 100;
 
 const isDirectory = (key: string) => key.endsWith("/");
 
@@ -62,53 +64,51 @@ export async function findMerges({ toBucket, steps }: Transfer): Promise<string[
   return found;
 }
 
-async function* objectsOf({ bucket, steps }: Transfer): AsyncGenerator<Step> {
-  for (const { from, to } of steps) {
-    if (!isDirectory(from)) {
-      yield { from, to };
-      continue;
-    }
+/** The step of one object, with its headers if a listing had them. */
+type Listed = Step & { headers?: Headers };
+
+function* inBatches(steps: Step[]): Generator<Listed[]> {
+  for (let start = 0; start < steps.length; start += BATCH_OBJECTS) yield steps.slice(start, start + BATCH_OBJECTS);
+}
+
+async function* batchesOf({ bucket, steps }: Transfer): AsyncGenerator<Listed[]> {
+  yield* inBatches(steps.filter(({ from }) => !isDirectory(from)));
+  for (const { from, to } of steps.filter(({ from }) => isDirectory(from))) {
     let after: Query | undefined;
     do {
-      const page = await retrying(() => listPage({ bucket, prefix: from, limit: 1000, after }));
-      for (const { key } of page.entries) yield { from: key, to: to + key.slice(from.length) };
+      const page = await retrying(() =>
+        listPage({ bucket, prefix: from, limit: BATCH_OBJECTS, withHeaders: true, after }),
+      );
+      yield page.entries.map(({ key, headers }) => ({ from: key, to: to + key.slice(from.length), headers }));
       after = page.next;
     } while (after);
   }
 }
 
-/** Whether the request met its conditions. */
-function ifConditionsHold(send: () => Promise<unknown>): Promise<boolean> {
-  return retrying(send).then(
-    () => true,
-    (error) => (hasStatus(error, 412) ? false : Promise.reject(error)),
-  );
-}
-
-/** Returns false, without a change, if the destination exists and is not to be replaced. */
-async function transferObject(source: ObjectRef, target: ObjectRef, moves: boolean, replaces: boolean) {
+/** Returns the headers of what it has copied, or nothing if the destination exists and is not to be replaced. */
+async function copyObject(
+  { bucket, toBucket }: Transfer,
+  step: Listed,
+  replaces: boolean,
+): Promise<Headers | undefined> {
+  const source = { bucket, key: step.from };
   const head = async () => (await retrying(() => request("HEAD", source))).headers;
-  const stored = await head();
+  const stored = step.headers ?? (await head());
   const etag = stored.get("etag") ?? "";
   const headers = {
     ...copyHeaders(source, stored),
     "x-amz-copy-source-if-match": etag,
     ...(!replaces && { "If-None-Match": "*" }),
   };
-  if (!(await ifConditionsHold(() => requestXml("PUT", target, { headers })))) {
-    if (replaces || (await head()).get("etag") !== etag) throw new Error(CHANGED);
-    // Directories merge, so their markers are no conflict.
-    if (!isDirectory(source.key) || stored.get("content-length") !== "0") return false;
+  try {
+    await retrying(() => requestXml("PUT", { bucket: toBucket, key: step.to }, { headers }));
+    return stored;
+  } catch (error) {
+    if (!hasStatus(error, 412)) throw error;
   }
-  if (!moves) return true;
-  // An object that is stored again with other metadata keeps its ETag.
-  const unchanged = { "If-Match": etag, "x-amz-if-match-last-modified-time": stored.get("last-modified") ?? "" };
-  const deleted = await ifConditionsHold(() => request("DELETE", source, { headers: unchanged })).catch((error) => {
-    error.message = `It was copied, but not deleted here. ${error.message}`;
-    throw error;
-  });
-  if (!deleted) throw new Error(`${CHANGED} The destination has its earlier state.`);
-  return true;
+  if (replaces || (await head()).get("etag") !== etag) throw new Error(CHANGED);
+  // Directories merge, so their markers are no conflict.
+  return isDirectory(step.from) && stored.get("content-length") === "0" ? stored : undefined;
 }
 
 interface Options {
@@ -116,38 +116,44 @@ interface Options {
   replacing?: Step[];
   /** Objects that have been begun are finished. */
   signal: AbortSignal;
-  onProgress: () => void;
 }
 
 /** Adds each outcome to `progress`. Continues after an object that is refused, and fails if the server is gone. */
-export async function runTransfer(transfer: Transfer, progress: Progress, { replacing, signal, onProgress }: Options) {
+export async function runTransfer(transfer: Transfer, progress: Progress, { replacing, signal }: Options) {
   const { bucket, toBucket, steps, moves } = transfer;
   const objection = objectionTo(transfer);
   if (objection) throw new Error(objection);
-  const objects = replacing?.values() ?? objectsOf(transfer);
   const isSelected = (key: string) =>
     steps.some(({ from }) => (isDirectory(from) ? key.startsWith(from) : key === from));
+  const slots = new Slots(REQUESTS_MAX);
   const failures: unknown[] = [];
-  const work = async () => {
-    while (!signal.aborted && failures.length === 0 && progress.refusals.length < REFUSALS_MAX) {
-      const { value: step } = await objects.next();
-      if (!step) return;
+  const ended = () => signal.aborted || failures.length > 0 || progress.refusals.length >= REFUSALS_MAX;
+  for await (const batch of replacing ? inBatches(replacing) : batchesOf(transfer)) {
+    const copied: { key: string; unchanged: Headers }[] = [];
+    const copy = async (step: Listed) => {
+      const { from, to } = step;
       try {
         // It could replace an object that has not been copied yet.
-        if (bucket === toBucket && isSelected(step.to)) throw new Error("Its new name is itself in the selection.");
-        const [source, target] = [
-          { bucket, key: step.from },
-          { bucket: toBucket, key: step.to },
-        ];
-        if (await transferObject(source, target, moves, replacing !== undefined)) progress.done++;
-        else progress.conflicts.push(step);
+        if (bucket === toBucket && isSelected(to)) throw new Error("Its new name is itself in the selection.");
+        const unchanged = await copyObject(transfer, step, replacing !== undefined);
+        if (!unchanged) progress.conflicts.push({ from, to });
+        else if (moves) copied.push({ key: from, unchanged });
+        else progress.done++;
       } catch (error) {
-        if (isInterruption(error)) throw error;
-        progress.refusals.push({ key: step.from, message: (error as Error).message });
+        if (isInterruption(error)) failures.push(error);
+        else progress.refusals.push({ key: from, message: (error as Error).message });
       }
-      onProgress();
-    }
-  };
-  await Promise.all(Array.from({ length: REQUESTS_MAX }, () => work().catch((error) => failures.push(error))));
+    };
+    await Promise.all(batch.map((step) => slots.run(async () => ended() || copy(step))));
+    const kept = await retrying(() => deleteTargets(bucket, copied)).catch((error) => {
+      error.message = `Some objects were copied, but not deleted here. ${error.message}`;
+      throw error;
+    });
+    progress.done += copied.length - kept.length;
+    progress.refusals.push(
+      ...kept.map(({ key, message }) => ({ key, message: `Copied, but not deleted. ${message}` })),
+    );
+    if (ended()) break;
+  }
   if (failures.length > 0) throw failures[0];
 }

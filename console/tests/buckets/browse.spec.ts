@@ -59,7 +59,7 @@ test("a page takes one listing request, and a directory is searched and deleted 
   await expect(rows(page)).toHaveCount(100);
 
   await expect(page.getByRole("searchbox")).toHaveAttribute("placeholder", /press Enter/);
-  await page.getByLabel("Search for a name that").selectOption("Starts with");
+  await page.getByLabel("Kind of search").selectOption("Starts with");
   await page.getByRole("searchbox").fill("day-09");
   await page.keyboard.press("Enter");
   await expect(rows(page)).toHaveText(names.slice(90, 100));

@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import type { Page } from "@playwright/test";
 import { expect, test } from "../support/fixtures";
-import { button, dialog, fillBucket, read, row, rows, storedKeys } from "./helpers";
+import { button, dialog, fillBucket, read, row, rows, storedKeys, target } from "./helpers";
 
 async function press(page: Page, ...keys: string[]) {
   for (const key of keys) await page.keyboard.press(key);
@@ -19,14 +19,14 @@ async function tabTo(page: Page, name: string, key = "Tab") {
 }
 
 test("files are renamed, moved, found and downloaded by keyboard alone", async ({ page, open, api }) => {
-  await fillBucket(api, "desk", ["done/docs/a.txt", "docs/a.txt", "docs/sub/Été-13377.txt"]);
+  await fillBucket(api, "desk", ["docs/a.txt"]);
   const attributes = {
     "Content-Type": "text/csv",
     "x-amz-meta-author": "Ada",
     "x-amz-tagging": "team=red",
     "x-amz-server-side-encryption": "AES256",
   };
-  await api.s3("PUT", "/desk/old.csv", "1,2", attributes);
+  for (const key of ["old.csv", "docs/sub/Été-13377.txt"]) await api.s3("PUT", target("desk", key), "1,2", attributes);
   await api.s3("PUT", "/desk/done/docs/a.txt", "earlier");
   await open("/buckets/desk");
   await expect(rows(page)).toHaveText(["docs/", "done/", "old.csv"]);
@@ -37,12 +37,6 @@ test("files are renamed, moved, found and downloaded by keyboard alone", async (
   await page.keyboard.type("new\n");
   await expect(rows(page)).toHaveText(["docs/", "done/", "new.csv"]);
   await expect(page.getByRole("dialog")).toBeHidden();
-  expect((await api.s3("HEAD", "/desk/new.csv")).headers()).toMatchObject({
-    "x-ballast-content-type": "text/csv",
-    "x-amz-meta-author": "Ada",
-    "x-amz-server-side-encryption": "AES256",
-  });
-  expect(await read(api, "/desk/new.csv?tagging")).toContain("<Key>team</Key><Value>red</Value>");
 
   await tabTo(page, "Select docs/", "Shift+Tab");
   await press(page, "Space");
@@ -65,6 +59,14 @@ test("files are renamed, moved, found and downloaded by keyboard alone", async (
   await expect(move).toBeHidden();
   expect(await storedKeys(api, "desk")).toEqual(["done/docs/a.txt", "done/docs/sub/Été-13377.txt", "new.csv"]);
   expect(await read(api, "/desk/done/docs/a.txt")).toBe("docs/a.txt");
+  for (const path of ["/desk/new.csv", target("desk", "done/docs/sub/Été-13377.txt")]) {
+    expect((await api.s3("HEAD", path)).headers()).toMatchObject({
+      "x-ballast-content-type": "text/csv",
+      "x-amz-meta-author": "Ada",
+      "x-amz-server-side-encryption": "AES256",
+    });
+    expect(await read(api, `${path}?tagging`)).toContain("<Key>team</Key><Value>red</Value>");
+  }
 
   await tabTo(page, "Search", "Shift+Tab");
   await page.keyboard.type("éTÉ-133\n");
@@ -83,12 +85,12 @@ test("files are renamed, moved, found and downloaded by keyboard alone", async (
 test("a move deletes only what it has copied, and what is unchanged", async ({ page, open, api }) => {
   await fillBucket(api, "careful", ["a/a/a/x", "a/a/x", "a/a/changed", "a/a/refused"]);
   await page.route(
-    (url) => /changed|refused/.test(url.search),
+    (url) => /delete|refused/.test(url.search),
     async (route) => {
       const request = route.request();
       const body = "<Error><Code>AccessDenied</Code><Message>no</Message></Error>";
       if (request.method() === "PUT" && request.url().includes("refused")) return route.fulfill({ status: 403, body });
-      if (request.method() === "DELETE") await api.s3("PUT", "/careful/a/a/changed", "newer");
+      if (request.method() === "POST") await api.s3("PUT", "/careful/a/a/changed", "newer");
       await route.continue();
     },
   );
@@ -177,7 +179,7 @@ test("leaving a page closes its dialog, and asks about unsaved input @full", asy
   await fillBucket(api, "left", ["dir/a"]);
   await open("/buckets/left");
   await button(page, "New directory").click();
-  await page.getByLabel("Name", { exact: false }).last().fill("empty ");
+  await dialog(page, "New directory").getByLabel("Name").fill("empty ");
   await page.keyboard.press("Enter");
   await row(page, "empty/").click();
   await expect(page.getByText("No objects here")).toBeVisible();

@@ -70,6 +70,7 @@ test("a key without administrative rights browses a bucket as of a time @full", 
   await button(page, "Browse").click();
   await expect(rows(page)).toHaveText(["report"]);
   expect((await download(page, button(page, "Download report"))).text).toBe("report");
-  await expect(page.getByRole("checkbox")).toHaveCount(0);
+  await page.getByLabel("Select report").check();
+  await expect(page.getByRole("group", { name: "Selection" }).getByRole("button")).toHaveText(["Download"]);
   expect(await read(api, "/timed/new")).toBe("later");
 });

@@ -28,7 +28,7 @@ export function SearchBox({ place, onChange }: { place: Place; onChange: (place:
   return (
     <>
       <NativeSelect
-        aria-label="Search for a name that"
+        aria-label="Kind of search"
         data={MODES}
         value={mode}
         onChange={({ target }) => apply(text, target.value)}

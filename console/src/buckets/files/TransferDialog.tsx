@@ -22,6 +22,7 @@ import { Refusals, Targets } from "../SelectionParts";
 import { useUndoNotice } from "../undo/window";
 import { DestinationFields } from "./DestinationFields";
 
+const RENDER_INTERVAL_MS = 250;
 const PARTICIPLES = { Rename: "renamed", Move: "moved", Copy: "copied" };
 type Action = keyof typeof PARTICIPLES;
 
@@ -83,12 +84,15 @@ function TransferDialog({ action, bucket, sources, onDone }: Props) {
     setMerges(existing);
     if (existing.length > 0) return;
     const total = replacing ? { ...progress, conflicts: [], refusals: [...progress.refusals] } : nothingYet();
-    const onProgress = () => setProgress({ ...total });
-    onProgress();
+    const show = () => setProgress({ ...total });
+    const timer = setInterval(show, RENDER_INTERVAL_MS);
+    show();
     setRunning(true);
     try {
-      await runTransfer(transfer, total, { replacing, signal: closed, onProgress });
+      await runTransfer(transfer, total, { replacing, signal: closed });
     } finally {
+      clearInterval(timer);
+      show();
       setRunning(false);
       if (closed.aborted)
         notifications.show({ message: `Stopped: ${formatCount(total.done, "object")} ${participle}` });
