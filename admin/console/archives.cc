@@ -172,8 +172,9 @@ absl::Status Archives::Handle(const Login& login, const Request& request, Respon
       }
     }
     if (archive->bucket.empty() ||
-        (archive->directory.empty() && std::ranges::count(archive->keys, "") > 0))
+        (archive->directory.empty() && std::ranges::count(archive->keys, "") > 0)) {
       return MakeError(kInvalidRequest, "the bucket and the keys must not be empty");
+    }
     absl::ReleasableMutexLock lock(&mu_);
     recent_.push_back(archive);
     if (recent_.size() > kRecentArchivesMax) recent_.pop_front();
