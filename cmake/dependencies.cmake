@@ -72,7 +72,7 @@ if(BALLAST_GRPC)
   find_package(gRPC CONFIG REQUIRED)  # transport of every conversation
   pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)  # the HTTP client of `ballast import` and of webhooks
   pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap lber)   # directories (s3/integrations/ldap only)
-  pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)  # Kafka (s3/integrations/brokers only)
+  include(${CMAKE_CURRENT_LIST_DIR}/rdkafka.cmake)  # Kafka (s3/integrations/brokers only)
 endif()
 
 if(BALLAST_TESTS)

@@ -3,29 +3,6 @@
 # for conda-forge's toolchain, which has none of them.
 include(${CMAKE_CURRENT_LIST_DIR}/source_archives.cmake)
 
-# Builds ballast_NAME from SOURCES, and sets NAME_source to the archive's top DIRECTORY.
-function(ballast_archive_library name)
-  cmake_parse_arguments(arg "" "FILE;SHA1;SHA256;DIRECTORY" "SOURCES" ${ARGN})
-  set(archive ${BALLAST_DOWNLOADS}/${arg_FILE})
-  string(REGEX MATCH "^((lib)?.)[^_]*" package ${arg_FILE})
-  ballast_debian_urls(urls ${CMAKE_MATCH_1}/${package}/${arg_FILE} ${arg_SHA1})
-  ballast_download(problems ${archive} ${arg_SHA256} ${urls})
-  if(problems)
-    message(FATAL_ERROR "The source of ${name} is not available:${problems}\n"
-            "Save it as ${archive}. Its SHA-256 is ${arg_SHA256}.")
-  endif()
-  set(source ${CMAKE_BINARY_DIR}/small_libraries/${arg_DIRECTORY})
-  if(NOT EXISTS ${source}/LICENSE)
-    file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${CMAKE_BINARY_DIR}/small_libraries)
-  endif()
-  list(TRANSFORM arg_SOURCES PREPEND ${source}/)
-  add_library(ballast_${name} STATIC EXCLUDE_FROM_ALL ${arg_SOURCES})
-  set_target_properties(ballast_${name} PROPERTIES ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/small_libraries)
-  target_compile_options(ballast_${name} PRIVATE -w -O2)
-  install(FILES ${source}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}/licenses RENAME ${name} COMPONENT runtime)
-  set(${name}_source ${source} PARENT_SCOPE)
-endfunction()
-
 ballast_archive_library(argon2 FILE argon2_0~20190702+dfsg.orig.tar.xz DIRECTORY phc-winner-argon2-20190702
   SHA1 69c41ff63d0ee00bc5acbd9b495376260c50d24f
   SHA256 815f1017b5b0033204778c2e32443257274bc5d9dd16d355c4f7db8189e23dcc

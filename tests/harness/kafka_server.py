@@ -212,5 +212,7 @@ class KafkaRelay(TcpRelay):
         key = hmac.digest(salted, b"Client Key", digest)
         expected = bytes(a ^ b for a, b in zip(key, hmac.digest(hashlib.new(digest, key).digest(), signed, digest)))
         signature = hmac.digest(hmac.digest(salted, b"Server Key", digest), signed, digest)
-        valid = first.startswith(f"n={user},") and base64.b64decode(proof) == expected
+        # Kafka 4 refuses a nonce that is repeated.
+        valid = first.startswith(f"n={user},") and final.endswith("," + challenge.partition(",")[0])
+        valid = valid and base64.b64decode(proof) == expected
         yield ("v=" + base64.b64encode(signature).decode() if valid else None), valid

@@ -204,14 +204,6 @@ absl::Status KafkaProducer::ConnectionFailure() const {
   } else if (reports_->error == RD_KAFKA_RESP_ERR__AUTHENTICATION) {
     cause =
         "the broker refused the credentials; check sasl_username, sasl_password and sasl_mechanism";
-    constexpr int kFirstWithValidScram = 0x020601ff;
-    if (absl::StartsWithIgnoreCase(settings_.sasl_mechanism, "scram") &&
-        rd_kafka_version() < kFirstWithValidScram) {
-      cause =
-          "the broker refused the credentials, or it is Kafka 4, which refuses the SCRAM of "
-          "librdkafka before 2.6.1; check "
-          "sasl_username and sasl_password, or use a client certificate or 'plain' with TLS";
-    }
   } else if (absl::StrContains(detail, "certificate verify failed")) {
     return absl::UnavailableError(absl::StrCat(
         "cannot verify the broker's certificate; check the host in brokers, and tls_ca (",

@@ -14,7 +14,7 @@ from rabbitmq_server import RabbitMq
 from release_case import ReleaseCase
 from vault_server import VaultServer
 
-LIBRARIES = ("libldap", "librdkafka", "librabbitmq")
+LIBRARIES = ("libldap", "librabbitmq")
 
 
 @full_only
