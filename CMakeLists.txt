@@ -2,7 +2,7 @@
 # Ballast: a distributed object store that keeps itself level.
 # This file only sets the project up and adds the folders in layer order; targets live in them.
 cmake_minimum_required(VERSION 4.4)
-project(ballast VERSION 1.1.0 LANGUAGES C CXX)
+project(ballast VERSION 2.0.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -113,7 +113,9 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
                                                     "; use credentials with role administrator"));
   }
   const std::string text = NeededKeyText(method);
-  if (grant.principal == nullptr || needed.action().empty())
+  const bool exports =
+      grant.action == "admin:ExportBucketMetadata";  // MinIO's route, which only reads
+  if (grant.principal == nullptr || (needed.action().empty() && !exports))
     return absl::PermissionDeniedError(text);
   // S3's handler authorizes such a method.
   if (needed.action().starts_with("s3:") && !grant.principal->read_only) return Reach::kUsers;

@@ -242,6 +242,7 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
   call.key_ring = &router_.encryption().ring();
   call.configuration = router_.configuration();
   call.endpoint = &router_.options();
+  call.s3_port = router_.port();
   call.region = router_.region();
   call.grant = requester.grant;
   call.account = requester.account;

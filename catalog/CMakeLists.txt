@@ -18,6 +18,7 @@ ballast_library(catalog_logic
     protocol/media_types.cc protocol/version_ids.cc protocol/xml.cc
     records/decoded_records.cc records/envelope.cc records/records.cc
     records/sealing_keys.cc records/storage.cc records/write_fence.cc
+    objects/ciphertext_entries.cc objects/object_facts.cc protocol/errors.cc
   DEPS client_logic OpenSSL::Crypto pugixml::pugixml ZLIB::ZLIB)
 
 if(BALLAST_GRPC)
@@ -28,11 +29,11 @@ if(BALLAST_GRPC)
       config/destinations.cc config/origins.cc config/overload.cc config/standby_role.cc config/stored_config.cc
       config/webhooks.cc
       keys/auto_encryption.cc keys/key_files.cc keys/key_ring_store.cc keys/missing_keys.cc
-      keys/vault/keys.cc keys/vault/probe.cc keys/vault/settings.cc keys/vault/transit.cc
+      keys/vault/keys.cc keys/vault/probe.cc keys/vault/settings.cc keys/vault/refused_logins.cc keys/vault/transit.cc
       keys/vault/vault_wrapping.cc
-      objects/ciphertext_entries.cc objects/expiry_planner.cc objects/object_facts.cc objects/replicas.cc
+      objects/expiry_planner.cc objects/replicas.cc
       objects/restore_planners.cc objects/unbucketed_objects.cc
-      protocol/curl_handles.cc protocol/errors.cc protocol/url.cc
+      protocol/curl_handles.cc protocol/url.cc
       records/job_reports.cc records/sealed_records.cc records/unreadable_records.cc
       usage/ledger.cc
     DEPS catalog_logic client gateway_protos PkgConfig::CURL)

@@ -9,7 +9,7 @@ ballast_library(s3_logic
     auth/authenticator.cc auth/login_limiter.cc auth/post_policy.cc auth/sessions.cc auth/signature_v4.cc
     body/checksum.cc body/crc64.cc body/form_upload.cc body/md5.cc body/payload.cc
     http/connection.cc http/connection_limits.cc http/drain.cc http/forwarded.cc
-    http/message.cc http/server.cc
+    http/message.cc http/own_certificate.cc http/server.cc
     integrations/brokers/settings.cc
     integrations/ldap/person.cc integrations/ldap/settings.cc
     integrations/oidc/provider.cc integrations/oidc/relying_party.cc integrations/oidc/service_accounts.cc
@@ -40,6 +40,6 @@ if(BALLAST_GRPC)
       integrations/oidc/accounts.cc integrations/oidc/fetch.cc integrations/oidc/provider_store.cc
       integrations/oidc/providers.cc
       observe/recent_log.cc observe/usage_meter.cc
-    DEPS s3_logic ballast_rabbitmq catalog PkgConfig::LDAP PkgConfig::RDKAFKA)
+    DEPS s3_logic ballast_rabbitmq catalog PkgConfig::LDAP ballast_rdkafka)
   target_link_libraries(s3 PUBLIC resolv)  # needed before glibc 2.34; otherwise the linker drops it
 endif()

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "catalog/keys/vault/probe.h"
+#include "catalog/keys/vault/refused_logins.h"
+#include "catalog/records/sealing_keys.h"
 #include "catalog/records/storage.h"
 #include "client/object/chunk_buffer.h"
 #include "client/object/space_wait.h"
@@ -19,6 +21,7 @@
 #include "s3/config/config_watch.h"
 #include "s3/events/notifier.h"
 #include "s3/events/read_events.h"
+#include "s3/http/own_certificate.h"
 #include "s3/integrations/ldap/directory.h"
 #include "s3/lifecycle.h"
 #include "s3/observe/request_lines.h"
@@ -107,6 +110,7 @@ void PrepareClient(client::ClientOptions& options) {
 struct Endpoint::State {
   State(const EndpointOptions& options_in, client::Client& client)
       : options(options_in),
+        vault_logins(client),
         migration(client),
         buckets(client),
         notifier(client, options.region),
@@ -140,6 +144,7 @@ struct Endpoint::State {
   }
 
   const EndpointOptions options;
+  const vault::SharedLogins vault_logins;
   std::vector<std::unique_ptr<RequestLog>> logs;
   TrafficHistory traffic;
   std::optional<RequestMetrics> request_metrics;
@@ -173,11 +178,18 @@ absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions&
   if (options.audit_log != options.access_log) {  // which has all of its lines
     RETURN_IF_ERROR(state->OpenLog(RequestLog::Kind::kAudit, options.audit_log));
   }
+  if (options.http.tls.has_value() && options.http.tls->own != nullptr) {
+    ASSIGN_OR_RETURN(const auto keys, client::SealingKeys(client).Fetch());
+    if (keys.current.empty())
+      return absl::InvalidArgumentError("--tls needs a secured cluster; run 'ballast secure'");
+    options.http.tls->own->UseSealingKey(keys.current);
+  }
   ASSIGN_OR_RETURN(
       state->server,
       Server::Start(options.http, [raw = state.get()](const Request& request, Response& response) {
         raw->router.Handle(request, response);
       }));
+  state->router.port() = state->server->port();
   if (options.website_http.has_value()) {
     const auto handle = [raw = state.get()](const Request& request, Response& response) {
       raw->router.HandleWebsite(request, response);

@@ -106,6 +106,7 @@ std::vector<Operation> BuiltOperations() {
       {"GetObjectTagging", "GET", kObject, "tagging", "s3:GetObjectTagging", GetObjectTagging, version},
       {"PutObjectTagging", "PUT", kObject, "tagging", "s3:PutObjectTagging", PutObjectTagging, version, kDocument},
       {"DeleteObjectTagging", "DELETE", kObject, "tagging", "s3:DeleteObjectTagging", DeleteObjectTagging, version},
+      {"RestoreObject", "POST", kObject, "restore", "s3:RestoreObject", RestoreObject, version, kDocument},
       {"GetObjectRetention", "GET", kObject, "retention", "s3:GetObjectRetention", GetObjectRetention, version},
       {"PutObjectRetention", "PUT", kObject, "retention", "s3:PutObjectRetention", PutObjectRetention,
        {&kAnyVersionId, &kBypassGovernance}, kDocument},
@@ -233,7 +234,7 @@ constexpr Unbuilt kUnbuilt[] = {
     {Resource::kObject, "PUT DELETE", "annotation"},
     {Resource::kObject, "GET", "torrent"},
     {Resource::kObject, "PUT", "encryption renameObject"},
-    {Resource::kObject, "POST", "restore select"},
+    {Resource::kObject, "POST", "select"},
 };
 
 bool SavesSetting(const Operation& operation) {

@@ -176,12 +176,23 @@ bool IsAdminRequest(const Request& request) {
            absl::StrContains(request.Get("user-agent"), "madmin-go")));
 }
 
-// Imports and replication must store each key as it is.
-bool IsOfApplication(const Request& request) {
-  return request.Get("user-agent") != "ballast" &&
-         absl::c_none_of(request.headers, [](const HeaderField& header) {
-           return absl::StartsWith(header.name, "x-amz-ballast-");
-         });
+// Null unless the request is for one of Amazon's services that tools expect beside S3.
+const char* AdviceForOtherService(const Request& request, absl::string_view path) {
+  if (absl::StartsWith(path, "/v20180820/") && request.Find("x-amz-account-id").has_value()) {
+    return "Ballast has no S3 Control API; use S3's own operations. For OpenTofu's aws provider, "
+           "set "
+           "skip_requesting_account_id = true";
+  }
+  if (request.method != "POST" || path != "/") return nullptr;
+  const absl::string_view authorization = request.Get("authorization");
+  if (absl::StrContains(authorization, "/iam/aws4_request"))
+    return "Ballast has no IAM API; use 'ballast user', 'ballast policy' or 'ballast apply'";
+  if (absl::StrContains(authorization, "/kms/aws4_request"))
+    return "Ballast has no KMS API; use 'ballast encryption'";
+  if (absl::StrContains(authorization, "/sqs/aws4_request") ||
+      absl::StrContains(authorization, "/sns/aws4_request"))
+    return "Ballast has no queues; for events, use 'ballast integration add'";
+  return nullptr;
 }
 
 std::string OriginOf(const Request& request) {
@@ -389,7 +400,7 @@ absl::Status Router::Dispatch(Exchange& exchange) {
     return absl::OkStatus();
   }
   if (!of_console) {
-    exchange.of_application = IsOfApplication(request);
+    exchange.of_application = !IsSentByBallast(request);  // whose keys must stay as they are
     const bool as_minio = exchange.of_application && ReplacesMinio();
     if (as_minio) exchange.dialect = &Dialect::Minio();
     const auto cors = AddCorsHeaders(exchange);
@@ -398,6 +409,10 @@ absl::Status Router::Dispatch(Exchange& exchange) {
       exchange.operation = "Preflight";
       return cors.ok() ? exchange.response.Send(*cors) : cors.status();
     }
+  }
+  if (const char* const advice = AdviceForOtherService(request, target.path)) {
+    exchange.format = ErrorFormat::kSts;
+    return MakeError(kNotImplemented, advice);
   }
   const absl::StatusOr<const Operation*> operation = Route(request, exchange.name, exchange.query);
   if (operation.ok()) {
@@ -477,7 +492,7 @@ absl::Status Router::Admit(Exchange& exchange, const Operation& operation, const
 
 absl::Status Router::Serve(Exchange& exchange, const Operation& operation, const Caller& caller) {
   RETURN_IF_ERROR(Admit(exchange, operation, caller));
-  if (exchange.name.key.starts_with('/')) {
+  if (absl::StartsWith(exchange.name.key, "/")) {
     ASSIGN_OR_RETURN(exchange.name.key,
                      ResolveKey(*exchange.dialect, client_, exchange.bucket, exchange.name.key));
   }

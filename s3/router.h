@@ -85,6 +85,8 @@ class Router {
   Encryption& encryption() { return encryption_; }
   HealthChecks& health() { return health_; }
   const EndpointOptions& options() const { return options_; }
+  // On which the endpoint listens; 0 until it does.
+  std::atomic<int>& port() { return port_; }
   Tracer& tracer() { return tracer_; }
   Authenticator& authenticator() { return authenticator_; }
 
@@ -116,6 +118,7 @@ class Router {
                       const absl::StatusOr<Arguments>& parsed, BodyReader* file);
 
   const EndpointOptions& options_;
+  std::atomic<int> port_ = 0;
   client::Client& client_;
   Buckets& buckets_;
   Rights rights_;

@@ -51,7 +51,7 @@ download_test_tools() {
   if runs_long .; then install_from_conda minio minio minio-server minio-client; fi
   if runs_long minio_admin_clients; then install_from_conda minio_python python minio; fi
   if runs_long minio_differences_clients; then install_from_conda aws_clients aws awscli awscrt boto3 minio rclone; fi
-  if runs_long tools_mc_tofu; then install_from_conda opentofu tofu opentofu; fi
+  if runs_long tools_mc_tofu; then install_from_conda opentofu tofu opentofu terraform-provider-aws; fi
   if runs_long tools_delta; then install_from_conda deltalake python deltalake; fi
   if runs_long Garage; then install_from_conda garage garage garage; fi
   [ -z "$BALLAST_FULL" ] || install_from_conda seaweedfs weed seaweedfs

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "admin/console/object_headers.h"
 #include "admin/console/routes.h"
@@ -129,7 +130,7 @@ class Archives::Download {
     const auto write = [&](absl::string_view data) {
       if (!std::exchange(begun, true)) {
         // A directory cannot have content, and no key has this character.
-        if (name.empty() || (name.ends_with('/') && !data.empty())) name += '\0';
+        if (name.empty() || (absl::EndsWith(name, "/") && !data.empty())) name += '\0';
         absl::Time modified;
         absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", response->FindHeader("Last-Modified"),
                         &modified, nullptr);

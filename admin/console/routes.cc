@@ -39,6 +39,7 @@
 #include "common/env/sockets/tcp_socket.h"
 #include "common/metrics/samples.h"
 #include "common/security/crypto.h"
+#include "s3/auth/signature_v4.h"
 #include "s3/integrations/ldap/directory.h"
 #include "s3/integrations/oidc/provider.h"
 #include "s3/observe/request_metrics.h"

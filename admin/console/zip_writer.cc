@@ -82,7 +82,7 @@ void ZipWriter::End() {
   const bool large = std::max(size, offset) >= kZip32Max;
   if (large) extra += Pack({{2, 1}, {2, 24}, {8, size}, {8, size}, {8, offset}});
   const uint64_t size32 = large ? kZip32Max : size;
-  const uint64_t mode = name.ends_with('/') ? 040755 : 0100644;
+  const uint64_t mode = absl::EndsWith(name, "/") ? 040755 : 0100644;
   index_.push_back(
       absl::StrCat("PK\1\2", Pack({{2, kMadeOnUnix}}), EntryFields(modified),
                    Pack({{4, crc}, {4, size32}, {4, size32}, {2, name.size()}, {2, extra.size()}}),

@@ -57,6 +57,7 @@ struct Call {
       nullptr;  // with the master keys of the S3 endpoint; null outside one
   s3::config::Watcher* configuration = nullptr;   // of the S3 endpoint; may be null
   const s3::EndpointOptions* endpoint = nullptr;  // null outside an S3 endpoint
+  int s3_port = 0;
   // The caller is MinIO's admin API. A method may leave out the fields that this API does not show.
   bool is_brief = false;
 

@@ -135,6 +135,8 @@ constexpr Route kRoutes[] = {
     {"GET", "info", "admin:ServerInfo", "GetStatus", DescribeStore},
     {"GET", "datausageinfo", "admin:DataUsageInfo", "ListBuckets", DescribeUsage},
     {"GET", "export-iam", "admin:ExportIAM", "ExportIdentities", ExportArchive, kArchiveResponse},
+    {"GET", "export-bucket-metadata", "admin:ExportBucketMetadata", "GetBucketSetting",
+     ExportBuckets, kArchiveResponse},
     {"PUT", "import-iam", "admin:ImportIAM", "ImportIdentities", ImportArchive, kArchiveRequest},
     {"PUT", "import-iam-v2", "admin:ImportIAM", "ImportIdentities", ImportArchive, kArchiveRequest},
 };
@@ -167,7 +169,7 @@ constexpr std::pair<absl::string_view, absl::string_view> kRouteReplacements[] =
     {"config-history", "keep the output of 'mc admin config export'"},
     {"healthinfo", "use 'ballast status --json'"},
     {"heal", "repair is automatic; see 'ballast status', 'ballast fsck' and 'ballast repair'"},
-    {"bucket-metadata", "use 'ballast import', 'ballast apply' or 'ballast backup'"},
+    {"bucket-metadata", "use 'ballast export' and 'ballast apply', or 'ballast import'"},
     {"tier", "there are no tiers; 'ballast replicate add' copies objects to another store"},
     {"job",
      "use 'ballast import' to copy, 'ballast bucket expiry' to expire, and "

@@ -147,6 +147,7 @@ Body SetBucketQuota(Exchange& exchange);
 Body GetBucketQuota(Exchange& exchange);
 Body DescribeStore(Exchange& exchange);
 Body ExportArchive(Exchange& exchange);
+Body ExportBuckets(Exchange& exchange);
 Body ImportArchive(Exchange& exchange);
 
 // The errors of MinIO's admin API. Clients compare the codes, and some of the messages.

@@ -688,13 +688,18 @@ absl::StatusOr<ArchiveFiles> UnzipUploadedArchive(absl::string_view zip) {
 }
 
 absl::StatusOr<std::string> ZipArchive(const ExportedArchive& archive) {
-  const absl::Status failure = absl::InternalError("the ZIP file cannot be written");
-  std::map<std::string, std::string> entries;
+  ArchiveFiles entries;
   for (const auto& [name, content] : archive.files)
     entries[absl::StrCat(kAssetPrefix, name, kAssetSuffix)] = content;
   for (const Omission& one : archive.omissions)
     absl::StrAppend(&entries["omitted.txt"], one.kind, " ", one.name, ": ", one.reason, "\n");
+  return ZipFiles(entries);
+}
 
+absl::StatusOr<std::string> ZipFiles(const ArchiveFiles& entries) {
+  // libzip writes no file without entries. This is its end record alone.
+  if (entries.empty()) return std::string("PK\x05\x06").append(18, '\0');
+  const absl::Status failure = absl::InternalError("the ZIP file cannot be written");
   const ZipSource target(zip_source_buffer_create(nullptr, 0, 0, nullptr), zip_source_free);
   Zip zip = OpenZip(target, ZIP_TRUNCATE);
   if (zip == nullptr) return failure;

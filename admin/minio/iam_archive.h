@@ -75,5 +75,7 @@ absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view
                                         absl::string_view suffix, int64_t entries_max);
 // Adds the omissions, if any, as omitted.txt.
 absl::StatusOr<std::string> ZipArchive(const ExportedArchive& archive);
+// `entries` are by their whole names.
+absl::StatusOr<std::string> ZipFiles(const ArchiveFiles& entries);
 
 }  // namespace ballast::admin::minio

@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "admin/minio/handlers.h"
 #include "admin/minio/iam_archive.h"
 #include "admin/minio/json_fields.h"
@@ -196,6 +197,37 @@ Body ExportArchive(Exchange& exchange) {
   ASSIGN_OR_RETURN(const auto identities,
                    exchange.Call<api::Identities>(api::ExportIdentitiesRequest()));
   return ZipArchive(ArchiveOfIdentities(identities, exchange.RootUser(), RealClock().WallNow()));
+}
+
+Body ExportBuckets(Exchange& exchange) {
+  constexpr std::pair<const char*, const char*> kFiles[] = {
+      {"policy", "policy.json"},       {"notification", "notification.xml"},
+      {"lifecycle", "lifecycle.xml"},  {"encryption", "bucket-encryption.xml"},
+      {"tagging", "tagging.xml"},      {"object-lock", "object-lock.xml"},
+      {"versioning", "versioning.xml"}};
+  api::ListBucketsRequest list;
+  list.set_bucket(std::string(absl::StripSuffix(exchange.Parameter("bucket"), "/")));
+  ASSIGN_OR_RETURN(const auto listed,
+                   exchange.Call<api::ListBucketsResponse>(list, NoSuchBucket()));
+  ArchiveFiles files;
+  for (const api::Bucket& bucket : listed.buckets()) {
+    // MinIO creates a bucket for any file, so each has this one.
+    files[bucket.name() + "/quota.json"] =
+        TextOf(bucket.quota_bytes() == 0 ? Value{{"quota", 0}}
+                                         : Value{{"quota", bucket.quota_bytes()},
+                                                 {"size", bucket.quota_bytes()},
+                                                 {"quotatype", "hard"}});
+    for (const auto& [setting, file] : kFiles) {
+      if (absl::string_view(setting) == "versioning" && bucket.versioning() == "off") continue;
+      api::GetBucketSettingRequest get;
+      get.set_bucket(bucket.name());
+      get.set_setting(setting);
+      ASSIGN_OR_RETURN(const auto stored, exchange.Call<api::BucketSetting>(get));
+      if (!stored.document().empty())
+        files[absl::StrCat(bucket.name(), "/", file)] = stored.document();
+    }
+  }
+  return ZipFiles(files);
 }
 
 Body ImportArchive(Exchange& exchange) {

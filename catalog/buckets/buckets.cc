@@ -235,7 +235,7 @@ absl::StatusOr<bool> Buckets::ReplacesMinio() {
 
 absl::Status Buckets::Create(const Bucket& fresh) { return FindOrCreate(fresh).status(); }
 
-absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
+absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh, bool* is_new) {
   RETURN_IF_ERROR(CheckBucketName(fresh.name));
   for (int i = 0; i < kTriesMax; ++i) {
     absl::StatusOr<Bucket> found = Load(fresh.name);
@@ -274,6 +274,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     if (created.rules_pending) RETURN_IF_ERROR(CheckGroupsTakeRules(fresh.name));
     ASSIGN_OR_RETURN(const bool stored, Store(created));
     if (!stored) continue;
+    if (is_new != nullptr) *is_new = true;
     BeginClockHistory(client_);
     return created.rules_pending ? SettleRules(fresh.name) : created;
   }

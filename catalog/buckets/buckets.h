@@ -71,7 +71,8 @@ class Buckets {
   // OK also if it exists; it is then unchanged.
   absl::Status Create(const Bucket& fresh);
   // The same, and returns the bucket that exists now. `fresh` may be a view; a bucket cannot take the name of one.
-  absl::StatusOr<Bucket> FindOrCreate(const Bucket& fresh);
+  // Sets `*is_new`, if that is given, when this call has created it.
+  absl::StatusOr<Bucket> FindOrCreate(const Bucket& fresh, bool* is_new = nullptr);
 
   // Whether the store has MinIO's root key, or was converted from its disks. Its new buckets are then `from_minio`.
   absl::StatusOr<bool> ReplacesMinio();

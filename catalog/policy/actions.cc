@@ -37,6 +37,7 @@ constexpr Action kActions[] = {
     {"s3:PutObjectRetention", kKey},
     {"s3:GetObjectLegalHold", kKey},
     {"s3:PutObjectLegalHold", kKey},
+    {"s3:RestoreObject", kKey},
     {"s3:BypassGovernanceRetention", kKey},
     {"s3:ReplicateObject", kKey},
     {"s3:ReplicateDelete", kKey},
@@ -106,7 +107,7 @@ constexpr absl::string_view kUnusedActions =
     "PutAnalyticsConfiguration PutBucketLogging PutBucketRequestPayment "
     "PutIntelligentTieringConfiguration PutInventoryConfiguration "
     "PutMetricsConfiguration PutObjectFanOut ReplicateTags "
-    "ResetBucketReplicationState RestoreObject TagResource UntagResource";
+    "ResetBucketReplicationState TagResource UntagResource";
 
 constexpr absl::string_view kAdminActionsOnBuckets[] = {
     "admin:AddView",        "admin:AssignBucket",    "admin:CreateSnapshot",

@@ -292,6 +292,7 @@ constexpr RecordKind kRecordKinds[] = {
      .noun = "exported sealing key",
      .bytes_max = KiB(64),
      .restored = false},
+    {.path = "vault_logins/", .noun = "Vault login", .bytes_max = KiB(64), .restored = false},
     {.path = "start/",
      .noun = "startup step",
      .bytes_max = MiB(1),

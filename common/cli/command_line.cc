@@ -163,7 +163,7 @@ std::string ParseLine(absl::string_view line, std::string* section, ConfigEntry*
 
 // Returns what is wrong, with the line's number, or "".
 std::string ParseConfig(absl::string_view text, std::vector<ConfigEntry>* entries) {
-  const absl::StatusOr<std::string> lines = NormalizeText(text);
+  const absl::StatusOr<std::string> lines = cli::NormalizeText(text);
   if (!lines.ok()) {
     return std::string(lines.status().message());
   }
@@ -191,7 +191,7 @@ std::string ParseConfig(absl::string_view text, std::vector<ConfigEntry>* entrie
 
 // The same for the file at `path`.
 std::string ReadConfig(const std::string& path, std::vector<ConfigEntry>* entries) {
-  const absl::StatusOr<std::string> text = ReadTextFile(path);
+  const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
   return text.ok() ? ParseConfig(*text, entries) : std::string(text.status().message());
 }
 
@@ -232,8 +232,15 @@ class Parser {
         wrong = Letters(arguments, &i);
       } else if (TakesSubcommand(argument)) {
         Verb* const below = verb_->Find(argument);
-        if (below == nullptr) return absl::StrCat("unknown subcommand '", argument, "'");
-        verb_ = below;
+        if (below != nullptr) {
+          verb_ = below;
+        } else if (argument == "help") {
+          wants_help_ = true;
+        } else if (argument == "version" && verb_->parent == nullptr) {
+          wants_version_ = true;
+        } else {
+          return absl::StrCat("unknown subcommand '", argument, "'");
+        }
       } else {
         wrong = Positional(argument);
       }
@@ -241,7 +248,38 @@ class Parser {
         return wrong;
       }
     }
-    return ReturnToParent();
+    return "";
+  }
+
+  // Below a verb with positional arguments, a subcommand's name alone is such an argument.
+  std::string ReturnToParent() {
+    if (verb_->parent == nullptr || verb_->parent->positionals.empty() || wants_help_) return "";
+    const auto is_given = [this](const Flag& flag) { return given_.contains(&flag); };
+    if (absl::c_any_of(verb_->positionals, is_given) || absl::c_any_of(verb_->flags, is_given))
+      return "";
+    return Positional(std::exchange(verb_, verb_->parent)->name);
+  }
+
+  // A line for each flag or subcommand that can follow the arguments.
+  std::string Candidates(const std::string& partial) const {
+    std::set<std::string> names;
+    for (const Verb* verb = verb_; verb != nullptr && absl::StartsWith(partial, "-");
+         verb = verb->parent) {
+      for (const Flag& flag : verb->flags) names.insert(flag.name);
+    }
+    for (const auto& below : verb_->verbs) {
+      if (TakesSubcommand(below->name)) names.insert(below->name);
+    }
+    std::erase_if(names, [&](const std::string& name) { return !absl::StartsWith(name, partial); });
+    return names.empty() ? "" : absl::StrJoin(names, "\n") + "\n";
+  }
+
+  // Null if no more are expected.
+  Flag* NextPositional() const {
+    for (Flag& positional : verb_->positionals) {
+      if (positional.repeated || !given_.contains(&positional)) return &positional;
+    }
+    return nullptr;
   }
 
   std::string ConfigFile() {
@@ -303,15 +341,6 @@ class Parser {
   bool TakesSubcommand(const std::string& argument) const {
     if (verb_->positionals.empty()) return !verb_->verbs.empty();
     return !given_.contains(&verb_->positionals.front()) && verb_->Find(argument) != nullptr;
-  }
-
-  // Below a verb with positional arguments, a subcommand's name alone is such an argument.
-  std::string ReturnToParent() {
-    if (verb_->parent == nullptr || verb_->parent->positionals.empty() || wants_help_) return "";
-    const auto is_given = [this](const Flag& flag) { return given_.contains(&flag); };
-    if (absl::c_any_of(verb_->positionals, is_given) || absl::c_any_of(verb_->flags, is_given))
-      return "";
-    return Positional(std::exchange(verb_, verb_->parent)->name);
   }
 
   // Of the verb or one above it; null if there is none.
@@ -394,11 +423,9 @@ class Parser {
   }
 
   std::string Positional(const std::string& argument) {
-    for (Flag& positional : verb_->positionals) {
-      if (positional.repeated || !given_.contains(&positional)) {
-        const std::string wrong = Take(positional, argument);
-        return wrong.empty() ? "" : absl::StrCat(positional.name, ": ", wrong);
-      }
+    if (Flag* const positional = NextPositional()) {
+      const std::string wrong = Take(*positional, argument);
+      return wrong.empty() ? "" : absl::StrCat(positional->name, ": ", wrong);
     }
     if (FindFlag([](const Flag& f) { return f.secret; }) != nullptr) {
       return "too many arguments";
@@ -502,7 +529,20 @@ void CommandLine::Section(const std::string& heading, std::vector<std::string> v
 CommandLine::Outcome CommandLine::Parse(const std::vector<std::string>& arguments) {
   Parser parser(&state_->root);
   Outcome outcome;
+  if (arguments.size() > 1 && arguments.front() == "--complete") {
+    if (!parser.Arguments({arguments.begin() + 1, arguments.end() - 1}).empty()) return outcome;
+    outcome.text = parser.Candidates(arguments.back());
+    const Flag* const next = parser.NextPositional();
+    if (next == nullptr || absl::StartsWith(arguments.back(), "-") || parser.wants_help())
+      return outcome;
+    for (const Flag* flag : parser.given()) outcome.on_command_line.insert(flag->name);
+    if (parser.ConfigFile().empty() && parser.Environment().empty()) outcome.completed = next->name;
+    for (const Flag* flag : parser.given()) outcome.given.insert(flag->name);
+    outcome.verb = parser.verb().name;
+    return outcome;
+  }
   std::string wrong = parser.Arguments(arguments);
+  if (wrong.empty()) wrong = parser.ReturnToParent();
   if (wrong.empty() && parser.wants_help()) {
     outcome.text = HelpText(parser.verb());
     return outcome;

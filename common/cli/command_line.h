@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -45,6 +46,9 @@ class FlagSet {
                      const std::string& help);
   FlagSet& Texts(const std::string& name, std::vector<std::string>* values,
                  const std::string& help);  // repeated; commas are part of the text
+  // Repeated. Several such flags can keep their common order.
+  FlagSet& Each(const std::string& name, std::function<void(const std::string&)> take,
+                const std::string& help);
   FlagSet& Uint(const std::string& name, uint32_t* value, const std::string& help);
   FlagSet& Uint(const std::string& name, uint64_t* value, const std::string& help);
   FlagSet& Bool(const std::string& name, bool* value, const std::string& help);
@@ -85,7 +89,9 @@ class FlagSet {
 class CommandLine {
  public:
   // `environment_prefix`: "BALLAST_MASTER" makes BALLAST_MASTER_LISTEN of --listen.
-  // Adds --help, --version and --config FILE (TOML-like, sections named after verbs).
+  // Adds --help, --version and --config FILE (TOML-like, sections named after verbs). A program with
+  // verbs also takes the words `help` and `version`.
+  // `--complete WORDS... PARTIAL` prints the flags or verbs that start with PARTIAL, for a shell.
   CommandLine(const std::string& program, const std::string& description,
               const std::string& environment_prefix);
   ~CommandLine();
@@ -106,6 +112,8 @@ class CommandLine {
     std::set<std::string>
         given;  // names of flags and arguments that got a value: "--listen", "KEY"
     std::set<std::string> on_command_line;  // those that got it there
+    // After --complete: the positional argument that is being typed, if any. Flags have their values.
+    std::string completed;
   };
   // `arguments` without the program's name. Misuse: exit_code 2 and a text of one line.
   Outcome Parse(const std::vector<std::string>& arguments);
@@ -129,7 +137,7 @@ bool ParseBytes(absl::string_view text, uint64_t* bytes);
 // be told otherwise.
 bool IsBareIpv6(absl::string_view address);
 
-// "1m30s", in whole `unit`s; false if malformed, negative, infinite or in between.
+// "1m30s" or "7d", in whole `unit`s; false if malformed, negative, infinite or in between.
 bool ParseTimeSpan(absl::string_view text, absl::Duration unit, absl::Duration* span);
 
 // What --version prints: "ballast", and the version in the top CMakeLists.txt.

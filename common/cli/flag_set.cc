@@ -156,6 +156,17 @@ FlagSet& FlagSet::Texts(const std::string& name, std::vector<std::string>* value
   return *this;
 }
 
+FlagSet& FlagSet::Each(const std::string& name, std::function<void(const std::string&)> take,
+                       const std::string& help) {
+  Flag& flag = Add(name, "TEXT", help);
+  flag.repeated = true;
+  flag.take = [take = std::move(take)](const std::string& text, bool) {
+    take(text);
+    return std::string();
+  };
+  return *this;
+}
+
 FlagSet& FlagSet::Uint(const std::string& name, uint32_t* value, const std::string& help) {
   Flag& flag = Add(name, "UINT", help);
   flag.default_text = absl::StrCat(*value);

@@ -192,8 +192,16 @@ bool IsBareIpv6(absl::string_view address) {
 }
 
 bool ParseTimeSpan(absl::string_view text, absl::Duration unit, absl::Duration* span) {
-  return absl::ParseDuration(text, span) && *span >= absl::ZeroDuration() &&
-         *span < absl::InfiniteDuration() && *span % unit == absl::ZeroDuration();
+  uint64_t days = 0;
+  const size_t after_days = text.find('d') + 1;
+  if (after_days != 0 && !ParseNumber(text.substr(0, after_days - 1), &days)) return false;
+  const bool has_only_days = after_days != 0 && after_days == text.size();
+  if (!absl::ParseDuration(has_only_days ? "0" : text.substr(after_days), span) ||
+      *span < absl::ZeroDuration()) {
+    return false;
+  }
+  *span += absl::Hours(24) * static_cast<double>(days);
+  return *span < absl::InfiniteDuration() && *span % unit == absl::ZeroDuration();
 }
 
 }  // namespace ballast

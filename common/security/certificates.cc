@@ -20,7 +20,9 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
@@ -35,6 +37,7 @@ namespace ballast::security {
 namespace {
 
 constexpr absl::Duration kAuthorityLifetime = absl::Hours(24 * 365 * 50);
+constexpr absl::Duration kHttpsLifetime = absl::Hours(24 * 365);  // browsers accept up to 398 days
 constexpr int kSerialBits = 127;
 
 template <typename T, auto Free>
@@ -163,6 +166,14 @@ absl::StatusOr<std::string> Sign(const std::string& name, const Key& subject_key
   return ToPem([&](BIO* bio) { return PEM_write_bio_X509(bio, raw); });
 }
 
+absl::StatusOr<std::string> SignAuthority(const std::string& name, const Key& key, absl::Time now) {
+  return Sign(name, key, absl::UnixEpoch() + kBackdating, LifetimeStart(now) + kAuthorityLifetime,
+              {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
+               {NID_key_usage, "critical,keyCertSign"},
+               {NID_subject_key_identifier, "hash"}},
+              nullptr, key);
+}
+
 }  // namespace
 
 std::optional<Holder> ParseCommonName(absl::string_view name) {
@@ -228,12 +239,7 @@ absl::StatusOr<std::string> AgreeOnKey(const std::string& key,
 absl::StatusOr<std::string> MakeAuthority(const std::string& key, const std::string& cluster_id,
                                           absl::Time now) {
   ASSIGN_OR_RETURN(const Key parsed, ParseKey(key));
-  return Sign(absl::StrCat("Ballast ", cluster_id), parsed, absl::UnixEpoch() + kBackdating,
-              LifetimeStart(now) + kAuthorityLifetime,
-              {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
-               {NID_key_usage, "critical,keyCertSign"},
-               {NID_subject_key_identifier, "hash"}},
-              nullptr, parsed);
+  return SignAuthority(absl::StrCat("Ballast ", cluster_id), parsed, now);
 }
 
 absl::StatusOr<std::string> IssueCertificate(const std::string& authority,
@@ -251,6 +257,38 @@ absl::StatusOr<std::string> IssueCertificate(const std::string& authority,
   if (serves) extensions.emplace_back(NID_subject_alt_name, absl::StrCat("DNS:", kServerName));
   return Sign(absl::StrCat(RoleName(info.holder.role), ":", info.holder.id), subject_key,
               info.issued, info.expires, extensions, issuer.get(), issuer_key);
+}
+
+absl::StatusOr<Credentials> IssueHttpsCertificate(const std::string& secret,
+                                                  const std::set<std::string>& names,
+                                                  absl::Time now) {
+  std::string scalar = HmacSha256(secret, "ballast https authority");
+  scalar[0] &= 0x7f;  // below the order of the curve
+  // An ECPrivateKey of RFC 5915 for P-256, without the public key.
+  const std::string der = absl::StrCat(absl::HexStringToBytes("30310201010420"), scalar,
+                                       absl::HexStringToBytes("a00a06082a8648ce3d030107"));
+  const auto* bytes = reinterpret_cast<const unsigned char*>(der.data());
+  const Key authority_key(d2i_PrivateKey(EVP_PKEY_EC, nullptr, &bytes, std::ssize(der)));
+  CHECK(authority_key != nullptr);
+  const std::string id = HmacSha256(secret, "ballast https name").substr(0, 4);
+  Credentials issued{.key = GenerateKey()};
+  ASSIGN_OR_RETURN(issued.authority, SignAuthority("Ballast HTTPS " + absl::BytesToHexString(id),
+                                                   authority_key, now));
+  ASSIGN_OR_RETURN(const Certificate issuer, ParseCertificate(issued.authority));
+  ASSIGN_OR_RETURN(const Key key, ParseKey(issued.key));
+  const auto typed = [](std::string* out, const std::string& name) {
+    const bool is_ip =
+        Owned<ASN1_OCTET_STRING, ASN1_OCTET_STRING_free>(a2i_IPADDRESS(name.c_str())) != nullptr;
+    absl::StrAppend(out, is_ip ? "IP:" : "DNS:", name);
+  };
+  const Extensions extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
+                                 {NID_key_usage, "critical,digitalSignature"},
+                                 {NID_authority_key_identifier, "keyid"},
+                                 {NID_ext_key_usage, "serverAuth"},
+                                 {NID_subject_alt_name, absl::StrJoin(names, ",", typed)}};
+  ASSIGN_OR_RETURN(issued.certificate, Sign("Ballast", key, now, now + kHttpsLifetime, extensions,
+                                            issuer.get(), authority_key));
+  return issued;
 }
 
 absl::StatusOr<CertificateInfo> ReadCertificate(const std::string& certificate) {

@@ -72,6 +72,13 @@ absl::StatusOr<std::string> IssueCertificate(const std::string& authority,
                                              const std::string& public_key,
                                              const CertificateInfo& info);
 
+// The authority for HTTPS is separate from the cluster's. Its key follows from `secret`, so every machine
+// has the same one. Its certificates differ between calls, but clients accept any of them.
+// `names` are host names and IP addresses. The result is valid for about a year.
+absl::StatusOr<Credentials> IssueHttpsCertificate(const std::string& secret,
+                                                  const std::set<std::string>& names,
+                                                  absl::Time now);
+
 // Does not verify the signature.
 absl::StatusOr<CertificateInfo> ReadCertificate(const std::string& certificate);
 // FAILED_PRECONDITION, with the remedy, if it has expired or is not valid yet.

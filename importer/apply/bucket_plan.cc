@@ -55,6 +55,7 @@ class BucketPlanner {
     for (const s3::setting::Row& row : s3::setting::Rows()) {
       if (row.apply.how.has_value()) RETURN_IF_ERROR(PlanRow(row));
     }
+    RETURN_IF_ERROR(PlanControls());
     return std::move(plan_);
   }
 
@@ -73,6 +74,7 @@ class BucketPlanner {
     if (field == "anonymous") return PlanAcl();
     if (field == "policy") return PlanPolicy();
     if (field == "owner") return PlanOwner();
+    if (field == "ownership" || field == "public_access_block") return absl::OkStatus();  // last
     return PlanDocument(field.c_str(), row.subresource, wanted_.DocumentOf(field)).status();
   }
 
@@ -113,7 +115,14 @@ class BucketPlanner {
                                     const WantedBucket::Setting& document) {
     if (!document.has_value()) return false;
     ASSIGN_OR_RETURN(const std::string stored, Read(subresource));
-    if (s3::setting::IsSameDocument(stored, document->value)) return false;
+    // Other programs write the same rules in other forms.
+    const auto meaning = [setting](const std::string& text) {
+      return nlohmann::json(DescribeDocument(setting, text));
+    };
+    const bool is_same = absl::string_view(subresource) == "policy"
+                             ? s3::setting::IsEquivalent(stored, document->value)
+                             : meaning(stored) == meaning(document->value);
+    if (is_same || s3::setting::IsSameDocument(stored, document->value)) return false;
     AddWrite(setting, subresource, *document);
     return true;
   }
@@ -122,6 +131,8 @@ class BucketPlanner {
     if (!wanted_.encryption.has_value()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const std::string stored, Read("encryption"));
     AtLine<std::string> document = *wanted_.encryption;
+    if (DescribeDocument("encryption", document.value) == document.value)
+      return PlanDocument("encryption", "encryption", document).status();
     const auto present = s3::EncryptionSetting::Load(stored);
     const auto wanted = s3::EncryptionSetting::Load(document.value);
     if (wanted.uses_kms) {
@@ -296,8 +307,7 @@ class BucketPlanner {
   absl::Status PlanOwner() {
     if (!wanted_.owner.has_value()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const std::string acl, Read("acl"));
-    pugi::xml_document document;
-    if (wanted_.owner->value != s3::TextOf(LoadXml(document, acl).child("Owner"), "ID")) {
+    if (wanted_.owner->value != (exists_ ? OwnerOfAcl(acl) : "")) {
       v1::admin::AssignBucketRequest request;
       request.set_bucket(wanted_.name);
       request.set_user(wanted_.owner->value);
@@ -305,6 +315,26 @@ class BucketPlanner {
       // A new bucket has nothing to protect from its creator, who may need to own it to set the policy.
       plan_.steps.back().phase = exists_ ? Phase::kHandOver : Phase::kOpen;
     }
+    return absl::OkStatus();
+  }
+
+  // They name users and the owner, and each of them can make the store refuse what precedes it.
+  absl::Status PlanControls() {
+    const size_t first = plan_.steps.size();
+    if (WantedBucket::Setting& acl = wanted_.DocumentOf("acl"); acl.has_value()) {
+      ASSIGN_OR_RETURN(const std::string stored, Read("acl"));
+      if (acl->value.empty() && exists_) {
+        acl->value =
+            PrivateAcl(wanted_.owner.has_value() ? wanted_.owner->value : OwnerOfAcl(stored));
+      }
+      RETURN_IF_ERROR(PlanDocument("acl", "acl", acl).status());
+    }
+    RETURN_IF_ERROR(
+        PlanDocument("ownership", "ownershipControls", wanted_.DocumentOf("ownership")).status());
+    RETURN_IF_ERROR(PlanDocument("public_access_block", "publicAccessBlock",
+                                 wanted_.DocumentOf("public_access_block"))
+                        .status());
+    for (size_t i = first; i < plan_.steps.size(); ++i) plan_.steps[i].phase = Phase::kOpen;
     return absl::OkStatus();
   }
 
@@ -411,6 +441,15 @@ class RepetitionFilter {
     std::erase_if(document_.integrations,
                   [this](const auto& one) { return !KeepsIntegration(one); });
     for (WantedBucket& bucket : document_.buckets) RETURN_IF_ERROR(FilterBucket(bucket));
+    std::erase_if(document_.protections, [this](const auto& one) {
+      return origin_.Repeats(FileEntry("protection", one.value.bucket()), kWholeEntry,
+                             DigestOfRequest(one.value));
+    });
+    if (document_.settings.has_value() &&
+        origin_.Repeats(FileEntry("settings", ""), kWholeEntry,
+                        s3::DigestOfValue(document_.settings->value.dump()))) {
+      document_.settings.reset();
+    }
     return absl::OkStatus();
   }
 
@@ -565,7 +604,8 @@ class RepetitionFilter {
     std::set<std::string> kept;
     for (const BucketPlan::Step& step : plan.steps) {
       const std::string field = step.setting == "anonymous" ? "policy" : step.setting;
-      if (repeated.contains(field) && (exists || field == "policy" || field == "owner"))
+      if (repeated.contains(field) &&
+          (exists || field == "policy" || field == "owner" || field == "acl"))
         kept.insert(field);
     }
     if (kept.empty()) return absl::OkStatus();
@@ -603,6 +643,12 @@ s3::Supplied DigestDocument(const Document& document) {
   for (const WantedBucket& bucket : document.buckets) {
     if (s3::FieldDigests digests = DigestBucket(bucket); !digests.empty())
       supplied[FileEntry("bucket", bucket.name)] = std::move(digests);
+  }
+  for (const auto& [one, line] : document.protections)
+    supplied[FileEntry("protection", one.bucket())] = {{kWholeEntry, DigestOfRequest(one)}};
+  if (document.settings.has_value()) {
+    supplied[FileEntry("settings", "")] = {
+        {kWholeEntry, s3::DigestOfValue(document.settings->value.dump())}};
   }
   for (const auto& [mapping, line] : document.ldap_mappings)
     supplied[FileEntry(mapping)] = {{kWholeEntry, DigestOfRequest(mapping)}};

@@ -141,7 +141,129 @@ class ClassPlan {
   int line_ = 1;
 };
 
+template <typename Request>
+void ReadSurviveAndErasure(const Fields& fields, Request& request) {
+  if (const auto text = fields.Text("survive")) {
+    uint32_t count = 0;
+    if (!absl::SimpleAtoi(*text, &count) || count >= kReplicasMax) {
+      fields.Refuse("survive", "must be 0 to 4");
+    }
+    request.set_survive(count);
+  }
+  if (const auto text = fields.Text("erasure")) {
+    fields.problems().Check(fields.LineOf("erasure"), "erasure",
+                            client::ParseErasure(*text).status());
+    request.set_erasure(*text);
+  }
+}
+
+// At a start, other machines may not have joined yet, so a failure is only a warning.
+absl::Status FailAt(const Document& document, int line, const absl::Status& status, Mode mode,
+                    Report& report) {
+  if (status.ok()) return status;
+  if (mode != Mode::kStart) {
+    return {status.code(), Located(document.path, line, status.message())};
+  }
+  report.refused_lines.insert(line);
+  report.warnings.push_back(
+      Located(document.path, line, absl::StrCat("NOT applied: ", status.message())));
+  return absl::OkStatus();
+}
+
+bool IsProtectedAs(const v1::admin::ProtectionReport& stored,
+                   const v1::admin::SetProtectionRequest& wanted) {
+  const auto rule = std::ranges::find(stored.rules(), wanted.bucket(),
+                                      &v1::admin::ProtectionReport::Rule::bucket);
+  if (rule == stored.rules().end() || wanted.inherit())
+    return wanted.inherit() == (rule == stored.rules().end());
+  return (!wanted.has_survive() || wanted.survive() == rule->survive()) &&
+         (!wanted.has_erasure() || wanted.erasure() == rule->erasure());
+}
+
 }  // namespace
+
+void ReadProtection(const Fields& fields, const std::string& bucket, Document& document) {
+  const Node* const node = fields.Find("protection");
+  if (node == nullptr) return;
+  v1::admin::SetProtectionRequest request;
+  if (!bucket.empty()) request.set_bucket(bucket);
+  request.set_inherit(!bucket.empty() && absl::EqualsIgnoreCase(node->text, "default"));
+  if (!request.inherit()) {
+    ReadSurviveAndErasure(Fields(*node, "'protection'", {"survive", "erasure"}, fields.problems()),
+                          request);
+    if (node->kind == Node::Kind::kMap && !request.has_survive() && !request.has_erasure())
+      fields.Refuse("protection", "needs 'survive' or 'erasure'");
+  }
+  document.protections.push_back({request, fields.LineOf("protection")});
+}
+
+admin::Json DescribeSettings(const v1::Settings& settings) {
+  admin::Json json = admin::ToJson(settings);
+  for (const char* name : {"default_replicas", "protections", "classes"}) json.erase(name);
+  json["rebalance_auto"] = settings.rebalance_auto() != 2;
+  json["compression"] = settings.compression() == v1::COMPRESSION_ON;
+  return json;
+}
+
+void ReadStoreSettings(const Fields& top, Document& document) {
+  const Node* const node = top.Find("settings");
+  if (node == nullptr) return;
+  const admin::Json all = DescribeSettings({});
+  std::vector<absl::string_view> names;
+  for (const auto& [name, value] : all.get_ref<const admin::Json::object_t&>())
+    names.push_back(name);
+  const Fields fields(*node, "'settings'", names, top.problems());
+  admin::Json wanted = admin::Json::object();
+  for (const auto& [name, initial] : all.items()) {
+    uint32_t number = 0;
+    if (fields.Find(name) == nullptr) continue;
+    if (!initial.is_boolean() && !absl::SimpleAtoi(fields.Text(name).value_or("0"), &number))
+      fields.Refuse(name, "must be a whole number");
+    wanted[name] =
+        initial.is_boolean() ? admin::Json(fields.Flag(name) == true) : admin::Json(number);
+  }
+  document.settings = {wanted, top.LineOf("settings")};
+}
+
+absl::Status ApplyProtections(const Document& document, bool of_buckets, const AdminCall& admin,
+                              Mode mode, Report& report) {
+  if (document.protections.empty() && !document.settings.has_value()) return absl::OkStatus();
+  v1::admin::ProtectionReport stored;
+  RETURN_IF_ERROR(admin(v1::admin::GetProtectionRequest(), stored));
+  for (const auto& [wanted, line] : document.protections) {
+    if (wanted.has_bucket() != of_buckets) continue;
+    report.unchanged += !of_buckets && IsProtectedAs(stored, wanted) ? 1 : 0;
+    if (IsProtectedAs(stored, wanted)) continue;
+    const absl::Status status = mode == Mode::kDryRun ? absl::OkStatus() : admin(wanted, stored);
+    if (status.ok())
+      report.changes.push_back({"protection", of_buckets ? wanted.bucket() : "default"});
+    RETURN_IF_ERROR(FailAt(document, line, status, mode, report));
+  }
+  if (of_buckets || !document.settings.has_value()) return absl::OkStatus();
+  const admin::Json present = DescribeSettings(stored.settings());
+  Report::Change change{"settings", "store"};
+  nlohmann::json changed;
+  for (const auto& [name, value] : document.settings->value.items()) {
+    if (present[name] == value) continue;
+    change.settings.push_back(name);
+    if (!value.is_boolean()) changed[name] = value.get<uint32_t>();
+  }
+  report.unchanged += change.settings.empty() ? 1 : 0;
+  if (change.settings.empty()) return absl::OkStatus();
+  v1::UpdateSettingsRequest update;
+  if (!changed.is_null())
+    RETURN_IF_ERROR(admin::FromJson(changed, admin::UnknownFields::kReject, update));
+  if (std::ranges::contains(change.settings, "rebalance_auto"))
+    update.set_rebalance_auto(present["rebalance_auto"] == true ? 2 : 1);
+  if (std::ranges::contains(change.settings, "compression")) {
+    update.set_compression(present["compression"] == true ? v1::COMPRESSION_OFF
+                                                          : v1::COMPRESSION_ON);
+  }
+  const absl::Status status =
+      mode == Mode::kDryRun ? absl::OkStatus() : admin(update, *stored.mutable_settings());
+  if (status.ok()) report.changes.push_back(std::move(change));
+  return FailAt(document, document.settings->line, status, mode, report);
+}
 
 v1::admin::LabelServersRequest ReadDiskEntry(const Node& node, Problems& problems) {
   const Fields fields(node, "a disk", {"name", "label"}, problems);
@@ -162,17 +284,7 @@ ClassDefinition ReadClassEntry(const Node& node, Problems& problems) {
   }
   definition.set_label(fields.Text("label").value_or(""));
   problems.Check(fields.LineOf("label"), "label", ValidateDiskLabel(definition.label()));
-  if (const auto text = fields.Text("survive")) {
-    uint32_t count = 0;
-    if (!absl::SimpleAtoi(*text, &count) || count >= kReplicasMax) {
-      fields.Refuse("survive", "must be 0 to 4");
-    }
-    definition.set_survive(count);
-  }
-  if (const auto text = fields.Text("erasure")) {
-    problems.Check(fields.LineOf("erasure"), "erasure", client::ParseErasure(*text).status());
-    definition.set_erasure(*text);
-  }
+  ReadSurviveAndErasure(fields, definition);
   definition.set_expendable(fields.Flag("expendable").value_or(false));
   if (definition.expendable() && (definition.has_survive() || definition.has_erasure())) {
     fields.Refuse("expendable", "excludes 'survive' and 'erasure'");
@@ -189,13 +301,8 @@ absl::Status ApplyClasses(const Document& document, const AdminCall& admin, Mode
   if (status.ok()) {
     report.changes.append_range(plan.changes());
     report.unchanged += document.disks.size() + document.classes.size() - plan.changes().size();
-  } else if (mode == Mode::kStart) {
-    report.warnings.push_back(
-        Located(document.path, plan.line(), absl::StrCat("NOT applied: ", status.message())));
-  } else {
-    return {status.code(), Located(document.path, plan.line(), status.message())};
   }
-  return absl::OkStatus();
+  return FailAt(document, plan.line(), status, mode, report);
 }
 
 }  // namespace ballast::apply

@@ -2,17 +2,20 @@
 #include "importer/apply/document.h"
 
 #include <pugixml.hpp>
+#include <ranges>
 #include <string>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "admin/rate_limits.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/config/integration_rules.h"
+#include "catalog/documents/acl.h"
 #include "catalog/documents/cors.h"
 #include "catalog/documents/encryption_setting.h"
 #include "catalog/documents/lifecycle_rules.h"
@@ -72,7 +75,7 @@ void AddEventRule(const Node& node, Problems& problems, pugi::xml_node root) {
   pugi::xml_node rule = root.append_child("QueueConfiguration");
   if (const auto id = fields.Text("id")) s3::AddText(rule, "Id", *id);
   std::string target = fields.RequiredText("target");
-  if (!target.empty() && !target.starts_with("arn:")) {
+  if (!target.empty() && !absl::StartsWith(target, "arn:")) {
     const absl::StatusOr<std::string> entry = config::IntegrationNamed(target);
     if (problems.Check(fields.LineOf("target"), "target", entry.status()))
       target = s3::EventTargetArn(s3::EventTargetOfEntry(*entry));
@@ -259,10 +262,25 @@ void AddCorsRule(const Node& node, Problems& problems, pugi::xml_node root) {
   AddCount(fields, "max_age_seconds", rule, nullptr, "MaxAgeSeconds");
 }
 
+// A field can have S3's own document, for what its other forms cannot say.
+Setting ReadRawDocument(const Fields& fields, absl::string_view name) {
+  const Node* const node = fields.Find(name);
+  if (node == nullptr || !absl::StartsWith(node->text, "<")) return std::nullopt;
+  pugi::xml_document document;
+  if (!document.load_buffer(node->text.data(), node->text.size()))
+    fields.Refuse(name, "is not XML");
+  return {{node->text, fields.LineOf(name)}};
+}
+
 // Checks each rule alone first, so that its problem has its line.
 Setting ReadRules(const Fields& fields, absl::string_view name, const char* root_name,
                   void (*add)(const Node&, Problems&, pugi::xml_node),
                   absl::Status (*check)(pugi::xml_node)) {
+  if (Setting raw = ReadRawDocument(fields, name)) {
+    pugi::xml_document document;
+    fields.problems().Check(raw->line, name, check(LoadXml(document, raw->value)));
+    return raw;
+  }
   const std::optional<std::vector<const Node*>> rules = fields.List(name);
   if (!rules.has_value()) return std::nullopt;
   if (rules->empty()) return {{"", fields.LineOf(name)}};
@@ -449,12 +467,48 @@ void ReadFork(const Fields& fields, WantedBucket& bucket) {
   bucket.fork = {request, fields.LineOf("fork_of")};
 }
 
+// What limits and grants access beside the policy.
+void ReadControls(const Fields& fields, WantedBucket& bucket) {
+  Setting& acl = bucket.DocumentOf("acl") = ReadRawDocument(fields, "acl");
+  if (!acl.has_value() && fields.Keyword("acl", {"private"})) acl = {"", fields.LineOf("acl")};
+  if (acl.has_value() && bucket.closes_acl)
+    fields.Refuse("acl", "cannot be combined with 'anonymous'");
+  if (const auto text = fields.Text("ownership")) {
+    pugi::xml_document document;
+    AddText(s3::AddRoot(document, "OwnershipControls").append_child("Rule"), "ObjectOwnership",
+            *text);
+    bucket.DocumentOf("ownership") = {*text == "none" ? "" : s3::ToText(document),
+                                      fields.LineOf("ownership")};
+    if (*text != "none" && s3::ParseOwnership(*text) == s3::iam::Ownership::kUnset) {
+      fields.Refuse("ownership",
+                    "must be BucketOwnerEnforced, BucketOwnerPreferred, ObjectWriter or none");
+    }
+  }
+  const Node* const node = fields.Find("public_access_block");
+  if (node == nullptr) return;
+  Setting& block =
+      bucket.DocumentOf("public_access_block") = {"", fields.LineOf("public_access_block")};
+  if (absl::EqualsIgnoreCase(node->text, "none")) return;
+  constexpr absl::string_view kNames[] = {"block_public_acls", "ignore_public_acls",
+                                          "block_public_policy", "restrict_public_buckets"};
+  constexpr const char* kElements[] = {"BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy",
+                                       "RestrictPublicBuckets"};
+  const Fields flags(*node, "'public_access_block'", kNames, fields.problems());
+  pugi::xml_document document;
+  const pugi::xml_node root = s3::AddRoot(document, "PublicAccessBlockConfiguration");
+  for (const auto& [name, element] : std::views::zip(kNames, kElements))
+    AddText(root, element, flags.Flag(name) == true ? "true" : "false");
+  block->value = s3::ToText(document);
+}
+
 void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   ReadVersioningAndLock(fields, bucket);
   ReadFork(fields, bucket);
   ReadAccess(fields, bucket);
-  bucket.encryption = ReadEncryption(fields);
-  bucket.events = ReadEventRules(fields);
+  ReadControls(fields, bucket);
+  bucket.encryption =
+      ReadRawDocument(fields, "encryption").or_else([&] { return ReadEncryption(fields); });
+  bucket.events = ReadRawDocument(fields, "events").or_else([&] { return ReadEventRules(fields); });
   bucket.DocumentOf("website") = ReadWebsite(fields);
   bucket.tags = ReadTagging(fields);
   bucket.cors = ReadRules(fields, "cors", "CORSConfiguration", AddCorsRule, s3::CheckCors);
@@ -486,13 +540,13 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
 }
 
 // One entry of `buckets`.
-WantedBucket ReadBucketEntry(const Node& node, Problems& problems) {
+WantedBucket ReadBucketEntry(const Node& node, Document& document, Problems& problems) {
   WantedBucket bucket;
   bucket.line = node.line;
   if (node.kind == Node::Kind::kScalar) {
     bucket.name = node.text;
   } else {
-    s3::setting::FileFields known = {"name", "fork_of", "fork_snapshot", "fork_time"};
+    s3::setting::FileFields known = {"name", "protection", "fork_of", "fork_snapshot", "fork_time"};
     for (const s3::setting::Row& row : s3::setting::Rows()) {
       if (const auto& names = row.apply.how)
         known.insert(known.end(), names->begin(), names->end());
@@ -501,6 +555,7 @@ WantedBucket ReadBucketEntry(const Node& node, Problems& problems) {
     bucket.name = fields.RequiredText("name");
     ReadSettings(fields, bucket);
     if (bucket.name.empty()) return bucket;
+    ReadProtection(fields, bucket.name, document);
   }
   problems.Check(node.line, "name", s3::CheckBucketName(bucket.name));
   return bucket;
@@ -531,8 +586,13 @@ class DocumentReader {
     if (root.kind == Node::Kind::kNull) return Warn(1, "the file is empty");
     const Fields top(root, "the file",
                      {"buckets", "policies", "groups", "users", "keys", "integrations", "ldap",
-                      "disks", "classes"},
+                      "disks", "classes", "protection", "settings", "kms_keys", "optional_secrets"},
                      problems_);
+    if (top.Flag("optional_secrets") == true) problems_.unset_variables.emplace();
+    ReadProtection(top, "", document_);
+    ReadStoreSettings(top, document_);
+    for (std::string& name : top.Texts("kms_keys").value_or(std::vector<std::string>()))
+      document_.kms_keys.push_back({std::move(name), top.LineOf("kms_keys")});
     ReadSection(top, "buckets", &DocumentReader::ReadBucket);
     ReadSection(top, "policies", &DocumentReader::ReadPolicy);
     ReadSection(top, "groups", &DocumentReader::ReadGroup);
@@ -558,6 +618,7 @@ class DocumentReader {
   void ReadIntegration(const Node& node) {
     document_.integrations.push_back({ReadIntegrationEntry(node, problems_), node.line});
     Register("integration", document_.integrations.back().value.entry(), node.line);
+    NoteUnsetSecret("integration", document_.integrations.back().value.entry());
   }
 
   void ReadDisk(const Node& node) {
@@ -574,6 +635,13 @@ class DocumentReader {
     const auto mapping = ReadLdapEntry(node, problems_);
     document_.ldap_mappings.push_back({mapping, node.line});
     Register("DN", absl::AsciiStrToLower(mapping.user() + mapping.group()), node.line);
+  }
+
+  // After the secrets of this entry have been read.
+  void NoteUnsetSecret(const char* kind, const std::string& name) {
+    auto& variables = problems_.unset_variables;
+    if (!variables.has_value() || variables->empty()) return;
+    document_.unset_secrets[{kind, name}] = absl::StrJoin(std::exchange(*variables, {}), " and ");
   }
 
   void Warn(int line, absl::string_view text) {
@@ -597,7 +665,8 @@ class DocumentReader {
   }
 
   void ReadBucket(const Node& node) {
-    const WantedBucket& bucket = document_.buckets.emplace_back(ReadBucketEntry(node, problems_));
+    const WantedBucket& bucket =
+        document_.buckets.emplace_back(ReadBucketEntry(node, document_, problems_));
     Register("bucket", bucket.name, bucket.line);
     if (!bucket.policy.has_value()) return;
     for (const std::string& warning : s3::iam::PolicyWarnings(bucket.policy->value, bucket.name))
@@ -633,6 +702,7 @@ class DocumentReader {
     Identities::User& user = *document_.identities.add_users();
     user.set_name(Register("user", fields.RequiredText("name"), node.line));
     if (const auto secret = fields.Secret()) user.set_secret(*secret);
+    NoteUnsetSecret("user", user.name());
     if (const auto names = fields.Texts("policies")) SetNames(*names, *user.mutable_policies());
     if (const auto names = fields.Texts("groups")) SetNames(*names, *user.mutable_groups());
     if (const auto policy = PolicyOf(fields)) user.set_policy(*policy);
@@ -654,6 +724,7 @@ class DocumentReader {
     key.set_id(Register("key", fields.RequiredText("id"), node.line));
     key.set_user(fields.RequiredText("user"));
     if (const auto secret = fields.Secret()) key.set_secret(*secret);
+    NoteUnsetSecret("key", key.id());
     if (const auto text = fields.Text("name")) key.set_name(*text);
     if (const auto text = fields.Text("description")) key.set_description(*text);
     if (const auto policy = PolicyOf(fields)) key.set_policy(*policy);

@@ -10,11 +10,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "admin/message_json.h"
 #include "importer/apply/fields.h"
 #include "protos/admin_classes.pb.h"
 #include "protos/admin_identities.pb.h"
 #include "protos/admin_integrations.pb.h"
 #include "protos/admin_ldap.pb.h"
+#include "protos/admin_service.pb.h"
 #include "protos/admin_views.pb.h"
 
 // What a provisioning file asks for (docs/operations/provisioning.md).
@@ -61,7 +63,12 @@ struct Document {
   std::vector<WantedBucket> buckets;
   std::vector<AtLine<v1::admin::LabelServersRequest>> disks;
   std::vector<AtLine<v1::admin::ClassDefinition>> classes;
+  std::vector<AtLine<v1::admin::SetProtectionRequest>> protections;
+  std::optional<AtLine<admin::Json>> settings;  // some fields of DescribeSettings
+  std::vector<AtLine<std::string>> kms_keys;
   v1::admin::Identities identities;
+  // With `optional_secrets`: the entries that lack a secret, each with its variable.
+  std::map<std::pair<std::string, std::string>, std::string> unset_secrets;
   std::vector<AtLine<v1::admin::PutIntegrationRequest>> integrations;
   std::vector<AtLine<v1::admin::AttachLdapPoliciesRequest>> ldap_mappings;
   std::map<std::pair<std::string, std::string>, int> lines;  // of the entries, by kind and name

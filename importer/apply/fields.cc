@@ -277,6 +277,10 @@ std::optional<std::string> Fields::Secret(const std::string& field) const {
   std::optional<std::string> secret = name == of_file ? FileText(name) : Text(name);
   if (!secret.has_value()) return std::nullopt;
   if (name == of_variable) {
+    if (std::getenv(secret->c_str()) == nullptr && problems_.unset_variables.has_value()) {
+      problems_.unset_variables->push_back(*secret);
+      return std::nullopt;
+    }
     secret = std::string(absl::NullSafeStringView(std::getenv(secret->c_str())));
   } else if (name == field && absl::StartsWith(*secret, "${") && absl::EndsWith(*secret, "}")) {
     Refuse(name, "does not expand variables; use '" + of_variable + ": NAME'");
@@ -309,6 +313,17 @@ std::optional<std::string> Fields::Policy() const {
       return std::nullopt;
     }
     json = tree.ok() ? PolicyText(**tree) : tree.status();
+    // A condition in JSON keeps its numbers and truth values, so that it equals the stored one.
+    if (const auto typed = nlohmann::ordered_json::parse(*text, nullptr, false);
+        json.ok() && name == "policy" && typed.is_object()) {
+      auto merged = nlohmann::ordered_json::parse(*json, nullptr, false);
+      const nlohmann::ordered_json values = typed.flatten();
+      for (const auto& [path, one] : values.items()) {
+        const nlohmann::ordered_json::json_pointer at(path);
+        if (path.contains("/Condition/") && !one.is_null() && merged.contains(at)) merged[at] = one;
+      }
+      json = merged.dump();
+    }
     place = name == "policy"
                 ? "in its line "
                 : absl::StrCat("at ", Beside(problems_.path(), value->text).string(), ":");

@@ -57,6 +57,9 @@ class Problems {
   // INVALID_ARGUMENT with the first problems, one in each line; OK if there are none.
   absl::Status ToStatus() const;
 
+  // If set, the variable of a secret may be missing. Its name is then added here.
+  std::optional<std::vector<std::string>> unset_variables;
+
  private:
   const std::string path_;
   std::multimap<int, std::string> lines_;  // those that are shown

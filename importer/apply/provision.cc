@@ -57,6 +57,7 @@ class IntegrationPlan {
 
   absl::Status PlanIntegration(const Integration& wanted);
   absl::Status PlanMapping(const Mapping& wanted);
+  absl::StatusOr<bool> HasTarget(int line, const std::string& entry);
   absl::Status CheckTargets(const AtLine<std::string>& rules);
   absl::Status Put(bool directory);
   // A refusal becomes a problem; other errors are returned.
@@ -100,6 +101,20 @@ absl::Status IntegrationPlan::Plan() {
 
 absl::Status IntegrationPlan::PlanIntegration(const Integration& wanted) {
   api::PutIntegrationRequest request = wanted.value;
+  if (const auto unset = document_.unset_secrets.find({"integration", request.entry()});
+      unset != document_.unset_secrets.end()) {
+    api::ListIntegrationsRequest list;
+    list.set_skip_health(true);
+    api::ListIntegrationsResponse stored;
+    RETURN_IF_ERROR(At(wanted.line, admin_(list, stored)));
+    if (!std::ranges::contains(stored.integrations(), request.entry(), &api::Integration::entry)) {
+      ASSIGN_OR_RETURN(const bool is_webhook, HasTarget(wanted.line, request.entry()));
+      if (!is_webhook)
+        problems_.Add(wanted.line, "a new integration needs its secret in " + unset->second);
+      ++report_.unchanged;
+      return absl::OkStatus();
+    }
+  }
   request.set_dry_run(true);
   if (mode_ == Mode::kStart) request.set_skip_test(true);
   api::PutIntegrationResponse response;
@@ -149,17 +164,22 @@ absl::Status IntegrationPlan::PlanMapping(const Mapping& wanted) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<bool> IntegrationPlan::HasTarget(int line, const std::string& entry) {
+  if (!targets_.has_value())
+    RETURN_IF_ERROR(At(line, admin_(api::ListWebhooksRequest(), targets_.emplace())));
+  return absl::c_any_of(targets_->webhooks(), [&entry](const api::Webhook& one) {
+    return s3::EntryOfEventTarget(one.name()) == entry;
+  });
+}
+
 absl::Status IntegrationPlan::CheckTargets(const AtLine<std::string>& rules) {
   ASSIGN_OR_RETURN(const v1::Notifications parsed, s3::ParseNotifications(rules.value));
   for (const v1::Subscription& rule : parsed.subscriptions()) {
     const std::string entry = s3::EntryOfEventTarget(rule.target());
     if (document_.lines.contains({"integration", entry})) continue;
-    if (!targets_.has_value())
-      RETURN_IF_ERROR(At(rules.line, admin_(api::ListWebhooksRequest(), targets_.emplace())));
-    if (absl::c_none_of(targets_->webhooks(),
-                        [&rule](const api::Webhook& one) { return one.name() == rule.target(); })) {
+    ASSIGN_OR_RETURN(const bool exists, HasTarget(rules.line, entry));
+    if (!exists)
       problems_.Add(rules.line, absl::StrCat("events: neither the file nor the store has ", entry));
-    }
   }
   return absl::OkStatus();
 }
@@ -207,13 +227,28 @@ class Applier {
     }
     ASSIGN_OR_RETURN(api::ImportIdentitiesResponse imported, Import(/*dry_run=*/true));
     RETURN_IF_ERROR(problems_.ToStatus());
-    RETURN_IF_ERROR(ApplyClasses(document_, admin_, mode_, integrations_.report()));
-    if (mode_ == Mode::kDryRun) return MakeReport(imported);
-    RETURN_IF_ERROR(integrations_.RunServices());
+    Report& report = integrations_.report();
+    RETURN_IF_ERROR(ApplyProtections(document_, /*of_buckets=*/false, admin_, mode_, report));
+    // INVALID_ARGUMENT would promise that nothing was changed.
+    const bool has_written =
+        mode_ != Mode::kDryRun && std::ranges::any_of(report.changes, [](const auto& one) {
+          return one.kind == "protection" || one.kind == "settings";
+        });
+    if (const absl::Status status = ApplyClasses(document_, admin_, mode_, report); !status.ok())
+      return has_written ? absl::FailedPreconditionError(status.message()) : status;
+    if (mode_ != Mode::kDryRun) RETURN_IF_ERROR(integrations_.RunServices());
+    RETURN_IF_ERROR(CreateKmsKeys());
+    if (mode_ == Mode::kDryRun) {
+      RETURN_IF_ERROR(ApplyProtections(document_, /*of_buckets=*/true, admin_, mode_, report));
+      return MakeReport(imported);
+    }
     // Buckets have their protections before a new key works, and owners must exist. A policy opens
     // nothing before the users have lost the rights that the file takes from them.
     defers_opening_ = imported.updated_size() > 0 || integrations_.changes_access();
     RETURN_IF_ERROR(RunSteps(Phase::kRestrict));
+    if (const auto status = ApplyProtections(document_, /*of_buckets=*/true, admin_, mode_, report);
+        !status.ok())
+      return absl::FailedPreconditionError(status.message());
     if (imported.created_size() + imported.updated_size() > 0 || defers_opening_) {
       AwaitEndpoints();
       ASSIGN_OR_RETURN(imported, Import(/*dry_run=*/false));
@@ -235,6 +270,30 @@ class Applier {
     // INVALID_ARGUMENT would promise that nothing was changed.
     return {absl::IsInvalidArgument(status) ? absl::StatusCode::kFailedPrecondition : status.code(),
             Located(document_.path, line, absl::StrCat(subject, ": ", status.message()))};
+  }
+
+  absl::Status CreateKmsKeys() {
+    api::ListKmsKeysResponse stored;
+    // Without a master key there is no list, and the creation says why.
+    if (!document_.kms_keys.empty()) admin_(api::ListKmsKeysRequest(), stored).IgnoreError();
+    for (const auto& [name, line] : document_.kms_keys) {
+      Report& report = integrations_.report();
+      if (std::ranges::contains(stored.keys(), name, &api::ListKmsKeysResponse::Key::name)) {
+        ++report.unchanged;
+        continue;
+      }
+      if (mode_ == Mode::kStart) {
+        report.warnings.push_back(
+            Located(document_.path, line, "NOT applied: only 'ballast apply' creates KMS keys"));
+        return absl::OkStatus();
+      }
+      api::CreateKmsKeyRequest request;
+      request.set_name(name);
+      api::CreateKmsKeyResponse response;
+      if (mode_ == Mode::kApply) RETURN_IF_ERROR(At(line, "kms_keys", admin_(request, response)));
+      report.changes.push_back({"kms_key", name, true});
+    }
+    return absl::OkStatus();
   }
 
   // For a fork that the plan creates. An earlier entry of the file may create or version its parent.
@@ -429,6 +488,10 @@ absl::StatusOr<Report> Provision(const Document& document, client::Client& clien
   std::erase_if(applied.integrations, [&report](const auto& one) {
     return absl::c_linear_search(report.postponed, one.value.entry());
   });
+  // What the store has refused is tried again at the next start.
+  const auto was_refused = [&](int line) { return report.refused_lines.contains(line); };
+  std::erase_if(applied.protections, [&](const auto& one) { return was_refused(one.line); });
+  if (applied.settings.has_value() && was_refused(applied.settings->line)) applied.settings.reset();
   origin.Record(kFileEntryPrefix, DigestDocument(applied));
   return report;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,7 +17,8 @@ namespace ballast::apply {
 
 struct Report {
   struct Change {
-    // "bucket", "policy", "group", "user", "key", "integration", "ldap_user", "ldap_group", "disk" or "class"
+    // "bucket", "policy", "group", "user", "key", "integration", "ldap_user", "ldap_group", "disk", "class",
+    // "protection", "settings" or "kms_key"
     std::string kind;
     std::string name;
     bool created = false;               // otherwise updated
@@ -25,6 +27,7 @@ struct Report {
   std::vector<Change> changes;
   size_t unchanged = 0;
   std::vector<std::string> warnings;   // "FILE:LINE: text"
+  std::set<int> refused_lines;         // of what a start could not apply to the cluster
   std::vector<std::string> postponed;  // the integrations that a start could not apply
 };
 

@@ -4,12 +4,15 @@
 #include <set>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/types/cluster/shard_config.h"
+#include "programs/ballast/objects/folder_verbs.h"
+#include "programs/ballast/objects/s3_names.h"
 #include "programs/ballast/verbs.h"
 
 namespace ballast::client {
@@ -49,16 +52,17 @@ namespace {
 // Nobody may retry a request for longer: servers do not keep the answers (retry_policy.h).
 constexpr absl::Duration kTimeoutMax = absl::Minutes(10);
 
+constexpr absl::Duration kCompletionTimeout = absl::Seconds(1);
+
 constexpr char kExamples[] = R"(Examples:
-  ballast put film.mkv films/film.mkv          store a file
-  tar c src | ballast put - backup/src.tar     store standard input
-  ballast get films/film.mkv copy.mkv          read it back
-  ballast get films/film.mkv - --range 0-99    print its first 100 bytes
-  ballast ls films/ --long                     list objects
-  ballast stat films/film.mkv --json           show its attributes as JSON
-  ballast cp films/film.mkv films/again.mkv    copy it within the cluster
-  ballast replicas films/film.mkv 2            keep two copies of it
-  ballast rm films/film.mkv                    remove it
+  ballast cp film.mkv s3://films/              store a file
+  ballast sync photos s3://backup/photos       store what has changed in a directory
+  tar c src | ballast cp - s3://backup/s.tar   store standard input
+  ballast ls s3://films/ --long                list objects
+  ballast cp s3://films/film.mkv .             read one back
+  ballast rm -r s3://films/old                 remove a folder
+  ballast help sync                            explain a subcommand
+  ballast version                              print the release
   ballast status                               show the store's health
   ballast --profile office status              the same from anywhere, with an access key
 Exit status: 0 success, 1 failure, 2 invalid usage, 130 interrupted.)";
@@ -88,6 +92,34 @@ absl::Status ChooseTarget(const CommandLine::Outcome& outcome, CliOptions& optio
     return Misuse("give either --cluster, or --endpoint or --profile");
   if (cluster) options.endpoint = options.profile = "";
   return absl::OkStatus();
+}
+
+// Makes `parse` a listing, if the argument that is being typed names something in the store.
+void PrepareCompletion(const CommandLine::Outcome& outcome, const std::string& partial,
+                       CliParse& parse) {
+  const std::string& name = outcome.completed;
+  const bool is_url = absl::StartsWith(partial, kS3Scheme);
+  const bool is_key = IsObjectSubcommand(outcome.verb) &&
+                      (name == "KEY" || name == "PREFIX" || (name == "PATH" && is_url));
+  CliOptions& given = parse.options;
+  if ((!is_key && name != "BUCKET") || !ChooseTarget(outcome, given).ok()) return;
+  given = {.verb = "ls",
+           .cluster = given.cluster,
+           .credentials = given.credentials,
+           .quiet = true,
+           .timeout = kCompletionTimeout,
+           .timeout_given = true,
+           .prefix = partial,
+           .delimiter = is_key ? "/" : "",
+           .endpoint = given.endpoint,
+           .profile = given.profile,
+           .endpoint_ca = given.endpoint_ca,
+           .cluster_given = given.cluster_given};
+  parse.run = [partial, names = parse.text](Command& command) {
+    RETURN_IF_ERROR(PrintBytes(names));
+    return RunCompletion(command, partial);
+  };
+  parse.proceed = true;
 }
 
 }  // namespace
@@ -135,6 +167,7 @@ CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verb
   if (!outcome.proceed) {
     parse.exit_code = outcome.exit_code;
     parse.text = outcome.text;
+    if (!outcome.completed.empty()) PrepareCompletion(outcome, arguments.back(), parse);
     return parse;
   }
   options.verb = outcome.verb;

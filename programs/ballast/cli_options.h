@@ -11,9 +11,12 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "programs/ballast/objects/trees.h"
 #include "protos/shardctl_service.pb.h"
 
 namespace ballast::client {
+
+enum class Direction { kInside, kUpload, kDownload };
 
 // One invocation of `ballast`, validated as far as that is possible without a cluster.
 struct CliOptions {
@@ -99,7 +102,18 @@ struct CliOptions {
   std::string endpoint_ca;
   bool cluster_given = false;  // --cluster or --credentials, in any way
 
-  std::string kept_version_id = "";  // the text of `version_id`, if that is from another store
+  std::string version_text = "";  // `version_id` as S3 names it; empty without one
+
+  // cp, mv and sync, and put and get with -r: from `keys` to `target_key`
+  Direction direction = Direction::kInside;
+  bool keeps_names = false;  // the last part of each source is added to the target
+  bool parallel_given = false;
+  bool deletes = false;
+  bool checksum = false;
+  // These also for rm, find and du.
+  Selection selection;
+  bool dry_run = false;
+  bool verbose = false;
 };
 
 struct Command;

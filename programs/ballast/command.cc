@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "admin/command_json.h"
+#include "admin/message_json.h"
 #include "client/public/sink.h"
 #include "common/base/check.h"
 #include "common/base/printable.h"
@@ -40,6 +41,17 @@ void Complain(absl::string_view text) { WriteAll(STDERR_FILENO, PrintableLines(t
 
 void Note(absl::string_view text) {
   Complain(absl::StrCat("ballast: ", PrintableText(text), "\n"));
+}
+
+std::string Exposed(const Command& command, const std::string& json, bool is_listed) {
+  if (command.endpoint == nullptr) return json;
+  admin::Json fields = admin::Json::parse(json, nullptr, /*allow_exceptions=*/false);
+  for (const char* field : {"generation", "source_generation", "crc32c", "inline", "chunk_count",
+                            "wanted_replicas", "least_replicas"}) {
+    fields.erase(field);
+  }
+  if (is_listed) fields.erase("metadata");
+  return admin::JsonText(fields);
 }
 
 absl::Status PrintEither(const Command& command, const std::string& json, const std::string& text) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +37,11 @@ class AdminClient {
   virtual absl::Status Invoke(const admin::Message& request, admin::Emit emit) = 0;
 };
 
+struct StoredKey {
+  std::string key;
+  std::optional<v1::AsOf> as_of = std::nullopt;
+};
+
 // One invocation. Unless it is offline, it has `admin`, and either `client` or `endpoint`.
 struct Command {
   const CliOptions& options;
@@ -47,11 +53,10 @@ struct Command {
   bool failed = false;  // something went wrong and has been said already
   std::shared_ptr<AdminClient> admin = nullptr;
   std::shared_ptr<const s3::importer::StoreOptions> endpoint = nullptr;
-  // If an argument was s3://VIEW/...: the view's name and moment. `options` then names the view's source.
-  std::string view = "";
-  std::optional<v1::AsOf> as_of = std::nullopt;
-  std::optional<int> exit_code = std::nullopt;    // instead of the usual ones
-  std::shared_ptr<ObjectPath> objects = nullptr;  // set with `client`
+  std::map<std::string, StoredKey> views = {};  // that arguments name, each with its source bucket
+  std::string cache_directory = "";             // empty: none
+  std::optional<int> exit_code = std::nullopt;  // instead of the usual ones
+  std::shared_ptr<ObjectPath> objects = nullptr;  // set with `client` or `endpoint`
 
   bool notes_wanted() const;
   CallControl control() const { return {&cancel, std::nullopt}; }
@@ -87,6 +92,8 @@ absl::Status Print(absl::string_view text);
 // The same, to standard error. "ballast: " is put in front of a note.
 void Complain(absl::string_view text);
 void Note(absl::string_view text);
+// At an endpoint, removes the fields that S3 does not expose. Its listings also lack the metadata.
+std::string Exposed(const Command& command, const std::string& json, bool is_listed = false);
 // `json` if that is wanted, as a line, else `text`. Of a message: admin::CommandJson.
 absl::Status PrintEither(const Command& command, const std::string& json, const std::string& text);
 absl::Status PrintEither(const Command& command, const google::protobuf::Message& json,

@@ -27,10 +27,9 @@
 #include "common/types/error_texts.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/connection/admin_clients.h"
-#include "programs/ballast/objects/encrypting_path.h"
+#include "programs/ballast/objects/cluster_objects.h"
 #include "programs/ballast/objects/endpoint_objects.h"
 #include "programs/ballast/objects/s3_names.h"
-#include "programs/ballast/objects/view_urls.h"
 #include "programs/ballast/output/json_output.h"
 #include "programs/ballast/output/text_output.h"
 #include "protos/admin_service.pb.h"
@@ -133,8 +132,11 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
   if (chosen || PrefersAmbientEndpoint(command, patience)) {
     RETURN_IF_ERROR(UseEndpoint(command, patience));
     if (!chosen && !options.quiet) Note("using the endpoint " + command.endpoint->url);
-    return IsObjectSubcommand(options.verb) ? RunAtEndpoint(command, options, parse.run)
-                                            : parse.run(command);
+    if (IsObjectSubcommand(options.verb)) {
+      RemoveS3Schemes(options);
+      ASSIGN_OR_RETURN(command.objects, MakeEndpointObjects(command));
+    }
+    return parse.run(command);
   }
   command.endpoint = nullptr;
   ClientOptions client = MakeClientOptions(options);
@@ -143,9 +145,9 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
     client.connect_timeout = std::min(patience, absl::Seconds(1));
   ASSIGN_OR_RETURN(command.client, Client::Connect(client, &command.cancel));
   command.admin = MakeClusterAdmin(command, patience);
-  command.objects = MakeEncryptingPath(command);
+  command.objects = MakeClusterObjects(command);
   const Cancellation::Hook hook(&command.cancel, [&] { command.client->controller().Shutdown(); });
-  RETURN_IF_ERROR(ResolveS3UrlsAndViews(command, options));
+  if (IsObjectSubcommand(options.verb)) RETURN_IF_ERROR(ResolveViews(command, options));
   return parse.run(command);
 }
 
@@ -154,6 +156,7 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
 int RunCommand(const CliParse& parse, Cancellation& cancel) {
   CliOptions options = parse.options;
   Command command{options, cancel, nullptr, CheckHealth, LacksRoom};
+  command.cache_directory = ClusterMemory::DefaultFolder();
   absl::Status status = Run(parse, options, command);
   if (!options.offline && options.address.empty() && command.client == nullptr &&
       command.endpoint == nullptr && status.code() == absl::StatusCode::kUnavailable &&

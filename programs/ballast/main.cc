@@ -54,6 +54,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddLimitVerbs(verbs);
   ballast::s3::AddEncryptionVerbs(verbs);
   ballast::s3::AddImportVerb(verbs);
+  ballast::s3::AddLinkVerbs(verbs);
   ballast::s3::AddTraceVerb(verbs);
   ballast::s3::AddUsageVerb(verbs);
   ballast::client::AddDiskVerbs(verbs);
@@ -69,11 +70,15 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
 
   verbs.Section("everyday use",
                 {"status", "space", "disk", "machine", "key", "bucket", "protection"});
-  verbs.Section("objects", {"put", "get", "ls", "stat", "cp", "rm", "replicas"});
-  verbs.Section("access", {"user", "policy", "apply", "openid", "ldap", "encryption", "credentials",
-                           "secure", "sealing-key", "integration"});
-  verbs.Section("moving and recovering data", {"import", "rewind", "backup", "restore",
-                                               "confirm-copy", "record", "hold", "webhook"});
+  verbs.Section("files and objects",
+                {"ls", "cp", "mv", "sync", "rm", "cat", "find", "du", "presign", "stat"});
+  verbs.Section("ranges, conditions and copies of single objects", {"put", "get", "replicas"});
+  verbs.Section("access", {"user", "policy", "openid", "ldap"});
+  verbs.Section("keys and certificates",
+                {"certificate", "encryption", "credentials", "secure", "sealing-key"});
+  verbs.Section("configuration", {"apply", "export", "integration", "webhook"});
+  verbs.Section("moving and recovering data",
+                {"import", "rewind", "backup", "restore", "confirm-copy", "record", "hold"});
   verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});
   verbs.Section("replication to another store", {"destination", "replicate"});
   verbs.Section("diagnosis", {"explain", "trace", "usage", "fsck", "copies", "health"});
@@ -82,10 +87,13 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
                 {"group", "shards", "shard", "migrations", "member", "pool"});
 }
 
+// Runs before the libraries' initializers, because gRPC's opens a descriptor.
+[[gnu::section(".preinit_array"),
+  gnu::used]] void (*const kHoldEarly)() = ballast::HoldStandardDescriptors;
+
 }  // namespace
 
 int main(int argc, char** argv) {
-  ballast::HoldStandardDescriptors();
   ballast::ResetInheritedState();
   ::signal(SIGPIPE, SIG_IGN);  // a closed pipe is a failed write
   const ballast::client::CliParse parse =

@@ -22,6 +22,7 @@
 #include "common/metrics/exporter.h"
 #include "common/rpc/bulk/bulk_channel.h"
 #include "common/security/join_token.h"
+#include "common/security/security_directory.h"
 #include "common/types/error_texts.h"
 #include "importer/backup/added_disks.h"
 #include "programs/ballastd/cluster/node_keeper.h"
@@ -284,6 +285,15 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
       copy.DefectNote(found.known ? std::optional(found.objects_unavailable) : std::nullopt));
 }
 
+// So that clients trust the responses of a node that waits for its cluster.
+void UseStoredSealingKey(FileSystem& fs, const Options& options) {
+  std::vector<std::string> directories;
+  for (const std::string& disk : WithMetadata(options.store.disks, options.store.metadata))
+    directories.push_back(JoinPath(disk, security::kSecurityDirectoryName));
+  if (const auto stored = security::SecurityStore::Open(fs, std::move(directories)); stored.ok())
+    options.s3.own_certificate->UseSealingKey((*stored)->Get().sealing_key);
+}
+
 absl::StatusOr<int> Run(Options& options) {
   if (options.check_config) {
     RETURN_IF_ERROR(ValidateStoreOptions(options.store));
@@ -321,6 +331,7 @@ absl::StatusOr<int> Run(Options& options) {
                    CheckMasterKeyFile(s3.encryption_key_file, probe.responding(),
                                       absl::c_none_of(directories, IsExistingDisk)));
   RETURN_IF_ERROR(PrepareKeyWrapping(responding, s3, options));
+  if (options.s3.signs_itself()) UseStoredSealingKey(responding, options);
   auto starting = std::make_unique<Starting>(options, s3);
   starting->stop_guard = std::move(stop_guard);
   starting->watchdog = std::move(watchdog);

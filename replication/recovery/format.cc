@@ -49,7 +49,7 @@ std::string GenerationAt(absl::Time time) {
 
 std::optional<absl::Time> TimeOfGeneration(const std::string& text) {
   absl::Time time;
-  if (!absl::ParseTime(kGenerationFormat, text, &time, nullptr) || !text.ends_with('Z') ||
+  if (!absl::ParseTime(kGenerationFormat, text, &time, nullptr) || !absl::EndsWith(text, "Z") ||
       GenerationAt(time) != text) {
     return std::nullopt;
   }
@@ -364,7 +364,7 @@ std::vector<std::string> JournalOf(const BucketCopy& copy, const FileSizes& file
   const std::string prefix = TargetPrefix(copy.target());
   std::vector<std::string> names;
   for (auto file = files.lower_bound(RoundPrefix(copy.target(), copy.inventory().round()));
-       file != files.end() && file->first.starts_with(prefix); ++file) {
+       file != files.end() && absl::StartsWith(file->first, prefix); ++file) {
     if (IsJournalName(file->first)) names.push_back(file->first);
   }
   return names;
@@ -417,7 +417,7 @@ std::vector<std::string> UnusedFiles(const Catalog& previous, const Catalog& cur
   }
   std::vector<std::string> unused;
   for (const auto& [name, size] : files) {
-    if (!name.starts_with(kTargets)) continue;
+    if (!absl::StartsWith(name, kTargets)) continue;
     const auto first = first_used.find(name.substr(0, name.rfind('/') + 1));
     if (first == first_used.end() || name < first->second) unused.push_back(name);
   }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/api/dialect.h"
 
+#include <algorithm>
 #include <filesystem>
 
+#include "absl/strings/match.h"
 #include "catalog/protocol/errors.h"
 
 namespace ballast::s3 {
@@ -40,14 +42,16 @@ constexpr ErrorReplacement kMinioErrors[] = {
     {"", "InvalidRequest", "source is a marker", kMethodNotAllowed},
     {"", "NoSuchObjectLockConfiguration", "", {"NoSuchObjectLockConfiguration", 400}},
     {"", "NoSuchVersion", "versionId", kInvalidArgument},
+    {"CompleteMultipartUpload", "MalformedXML", "no part", kInvalidRequest},
     {"DeleteObject", "InvalidRequest", "locked purge", kMinioInvalidArgument},
     {"GetObject", "InvalidArgument", "partNumber", kMinioInvalidArgument},
     {"HeadObject", "InvalidArgument", "partNumber", kMinioInvalidArgument},
     {"PutObjectRetention", "InvalidArgument", "", kMalformedXml},
     {"PutObjectTagging", "InvalidTag", "too many tags", kBadRequest},
+    {"RestoreObject", "NoSuchVersion", "unversioned", kInvalidArgument},
     {"UploadPart", "InvalidArgument", "partNumber", {"InvalidPart", 400}},
     {"UploadPartCopy", "InvalidArgument", "partNumber", {"InvalidPart", 400}},
-    {"UploadPartCopy", "InvalidRange", "", kInvalidArgument},
+    {"UploadPartCopy", "InvalidRange", "end of range", kInvalidArgument},
     // Buckets.
     {"DeleteBucket", "InvalidRequest", "locked purge", kMethodNotAllowed},
     {"PutBucketLifecycleConfiguration", "InvalidRequest", "", kInvalidArgument},
@@ -112,9 +116,16 @@ absl::Status Dialect::Translate(absl::string_view operation, const absl::Status&
 }
 
 std::optional<std::string> Dialect::AliasOf(const std::string& key) const {
-  if (!strips_leading_slashes || !key.starts_with('/')) return std::nullopt;
+  if (!strips_leading_slashes || !absl::StartsWith(key, "/")) return std::nullopt;
   std::string alias = std::filesystem::path(key).lexically_normal().relative_path();
   return alias.empty() ? std::nullopt : std::optional(alias);
+}
+
+bool IsSentByBallast(const Request& request) {
+  return request.Get("user-agent") == "ballast" ||
+         std::ranges::any_of(request.headers, [](const HeaderField& header) {
+           return absl::StartsWith(header.name, "x-amz-ballast-");
+         });
 }
 
 }  // namespace ballast::s3

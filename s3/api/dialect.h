@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
+#include "catalog/protocol/request.h"
 #include "catalog/protocol/s3_error.h"
 
 namespace ballast::s3 {
@@ -68,5 +69,8 @@ struct Dialect {
   // The other key that `key` stands for, if any.
   std::optional<std::string> AliasOf(const std::string& key) const;
 };
+
+// Whether the request is that of an import, of replication or of the command `ballast`. Anybody can claim that.
+bool IsSentByBallast(const Request& request);
 
 }  // namespace ballast::s3

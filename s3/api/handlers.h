@@ -64,6 +64,7 @@ absl::Status GetObjectLegalHold(Call& call);
 absl::Status PutObjectLegalHold(Call& call);
 
 // versions.cc
+absl::Status RestoreObject(Call& call);
 absl::Status GetObjectTagging(Call& call);
 absl::Status PutObjectTagging(Call& call);
 absl::Status DeleteObjectTagging(Call& call);

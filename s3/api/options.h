@@ -42,6 +42,7 @@ struct EndpointOptions {
   // A bucket's default encryption is stored even if its key is unavailable; writes fail until it is back.
   bool accepts_unavailable_keys = false;
   bool counts_usage = true;
+  std::string url_without_port = "";  // where this machine finds the endpoint
 };
 
 }  // namespace ballast::s3

@@ -242,6 +242,36 @@ std::string DeriveKeyV4(absl::string_view secret, const CredentialV4& credential
   return HmacSha256(HmacSha256(region, credential.service), "aws4_request");
 }
 
+std::string PresignedUrl(const ShareLink& link) {
+  // Browsers send the host in lower case, and without the scheme's default port.
+  const std::string url = absl::AsciiStrToLower(link.s3_url);
+  const absl::string_view origin =
+      absl::StripSuffix(url, absl::StartsWith(url, "https:") ? ":443" : ":80");
+  const absl::string_view host = origin.substr(origin.find("//") + 2);
+  // They also resolve the path segments "." and "..".
+  const std::string segments = absl::StrCat("/", link.key, "/");
+  const bool has_dots = absl::StrContains(segments, "/./") || absl::StrContains(segments, "/../");
+  const std::string path =
+      absl::StrCat("/", UriEncode(link.bucket, Slash::kEncoded), "/",
+                   UriEncode(link.key, has_dots ? Slash::kEncoded : Slash::kKept));
+
+  const std::string time = absl::FormatTime("%Y%m%dT%H%M%SZ", link.signed_at, absl::UTCTimeZone());
+  const CredentialV4 credential{link.access_key_id, time.substr(0, 8), link.region, "s3"};
+  const std::string scope = credential.Scope();
+  const std::string query = absl::StrCat(
+      "X-Amz-Algorithm=", kAlgorithm,
+      "&X-Amz-Credential=", UriEncode(link.access_key_id + "/" + scope, Slash::kEncoded),
+      "&X-Amz-Date=", time, "&X-Amz-Expires=", absl::ToInt64Seconds(link.valid_for),
+      link.session_token.empty() ? "" : "&X-Amz-Security-Token=",
+      UriEncode(link.session_token, Slash::kEncoded), "&X-Amz-SignedHeaders=host",
+      link.version_id.empty() ? "" : "&versionId=", UriEncode(link.version_id, Slash::kEncoded));
+  const std::string canonical = absl::StrCat(link.method, "\n", path, "\n", query, "\nhost:", host,
+                                             "\n\nhost\nUNSIGNED-PAYLOAD");
+  const std::string signature = SignTextV4(DeriveKeyV4(link.secret, credential), kAlgorithm, time,
+                                           scope, absl::BytesToHexString(Sha256(canonical)));
+  return absl::StrCat(origin, path, "?", query, "&X-Amz-Signature=", signature);
+}
+
 std::string SignTextV4(absl::string_view key, absl::string_view algorithm, absl::string_view time,
                        absl::string_view scope, absl::string_view lines) {
   return absl::BytesToHexString(

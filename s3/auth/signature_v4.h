@@ -62,6 +62,23 @@ absl::Status WrongSignature(absl::string_view access_key_id, absl::string_view s
 std::string SignTextV4(absl::string_view key, absl::string_view algorithm, absl::string_view time,
                        absl::string_view scope, absl::string_view lines);
 
+struct ShareLink {
+  std::string s3_url;  // scheme://host[:port]
+  std::string region;
+  std::string access_key_id;
+  std::string secret;
+  std::string bucket;
+  std::string key;
+  std::string version_id;  // empty: the current version
+  absl::Time signed_at;
+  absl::Duration valid_for;
+  std::string method = "GET";
+  std::string session_token = "";
+};
+
+// A presigned URL in the form that browsers send unchanged. Pure.
+std::string PresignedUrl(const ShareLink& link);
+
 // Hashes and signatures over short texts; checksum.h has those over bodies. All results are raw
 // bytes.
 

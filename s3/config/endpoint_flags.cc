@@ -72,6 +72,10 @@ absl::StatusOr<std::vector<IpNetwork>> ParseProxies(const std::vector<std::strin
   return networks;
 }
 
+bool IsAnyHost(absl::string_view host) {
+  return host.empty() || host == "0.0.0.0" || host == "[::]";
+}
+
 }  // namespace
 
 void EndpointFlags::AddTo(FlagSet& flags) {
@@ -79,8 +83,13 @@ void EndpointFlags::AddTo(FlagSet& flags) {
       .Address("--listen", &listen,
                "HOST:PORT for S3, or :PORT for all interfaces; port 0 picks one. Also --address")
       .Alias("--address")
+      .Bool("--tls", &tls,
+            "Serve HTTPS with a certificate of the store's own authority, which 'ballast "
+            "certificate' prints")
+      .Texts("--tls-name", &tls_names,
+             "The same, and the certificate also covers this host name or address; may be repeated")
       .String("--tls-certificate", &tls_certificate,
-              "PEM file with the certificate chain; enables HTTPS")
+              "PEM file with the chain of your own certificate; enables HTTPS")
       .String("--tls-key", &tls_key,
               "PEM file with the private key; both files are reloaded when they change")
       .Texts("--domain", &domains,
@@ -144,7 +153,19 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   }
   if (!tls_key.empty()) {
     options.http.tls = TlsFiles{tls_certificate, tls_key};
+  } else if (signs_itself()) {
+    std::set<std::string> names(tls_names.begin(), tls_names.end());
+    if (!IsAnyHost(HostOfAddress(listen))) names.insert(options.http.address);
+    for (const auto* const list : {&domains, &website_domains}) {
+      for (const std::string& domain : *list) names.insert({domain, "*." + domain});
+    }
+    if (const auto wrong = absl::c_find_if_not(names, FitsCertificate); wrong != names.end())
+      return InvalidArgument(
+          absl::StrCat("'", *wrong, "' is no host name or address for a certificate"));
+    options.http.tls = TlsFiles{.own = own_certificate, .own_names = std::move(names)};
   }
+  const std::string url = Url(0);
+  options.url_without_port = url.substr(0, url.rfind(':'));
   for (const std::string& domain : domains) {
     options.domains.push_back(absl::AsciiStrToLower(domain));
   }
@@ -187,16 +208,16 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
 
 std::string EndpointFlags::Url(int port) const {
   std::string host = domains.empty() ? std::string(HostOfAddress(listen)) : domains.front();
-  if (host.empty() || host == "0.0.0.0" || host == "[::]") {
+  if (IsAnyHost(host)) {
     host = "127.0.0.1";
     if (!tls_key.empty()) host = security::HostOfCertificate(tls_certificate, host);
   }
-  return absl::StrCat(tls_key.empty() ? "http://" : "https://", host, ":", port);
+  return absl::StrCat(scheme(), host, ":", port);
 }
 
 std::string EndpointFlags::WebsiteUrl(const Endpoint& endpoint) const {
   if (website_address.empty() && website_domains.empty()) return "";
-  return absl::StrCat(tls_key.empty() ? "http://" : "https://", "BUCKET",
+  return absl::StrCat(scheme(), "BUCKET",
                       website_domains.empty() ? "" : "." + website_domains.front(), ":",
                       website_address.empty() ? endpoint.port() : endpoint.website_port());
 }

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/cli/command_line.h"
 #include "s3/endpoint.h"
+#include "s3/http/own_certificate.h"
 
 namespace ballast::s3 {
 
@@ -37,7 +39,13 @@ struct EndpointFlags {
   std::vector<std::string> cors_origins = {};  // lists with commas, or "none"
   bool public_metrics = false;
   bool bucket_metrics = false;
+  bool tls = false;
+  std::vector<std::string> tls_names = {};
+  std::shared_ptr<OwnCertificate> own_certificate = std::make_shared<OwnCertificate>();
 
+  // The files take precedence.
+  bool signs_itself() const { return tls_key.empty() && (tls || !tls_names.empty()); }
+  std::string scheme() const { return !tls_key.empty() || signs_itself() ? "https://" : "http://"; }
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.
   absl::StatusOr<EndpointOptions> ToOptions() const;

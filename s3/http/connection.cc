@@ -4,6 +4,7 @@
 #include <boost/asio/ssl/stream.hpp>
 
 #include <algorithm>
+#include <boost/asio/read.hpp>
 #include <boost/asio/socket_base.hpp>
 #include <string>
 #include <utility>
@@ -11,6 +12,8 @@
 #include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
 #include "absl/container/inlined_vector.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -69,8 +72,16 @@ class TlsTransport : public StreamTransport<asio::ssl::stream<Transport::Socket>
 
   Socket& socket() override { return stream_.next_layer(); }
   void StartHandshake(absl::AnyInvocable<void(bool ok)> done) override {
-    stream_.async_handshake(asio::ssl::stream_base::server,
-                            [done = std::move(done)](const Error& error) mutable { done(!error); });
+    auto on_first_byte = [this, done = std::move(done)](const Error& error, size_t) mutable {
+      if (error) return done(false);
+      // A method of HTTP starts with a capital letter, and a handshake with a control character.
+      if (absl::ascii_isupper(first_byte_)) return RefusePlainText(std::move(done));
+      stream_.async_handshake(
+          asio::ssl::stream_base::server,
+          [done = std::move(done)](const Error& failure) mutable { done(!failure); });
+    };
+    socket().async_receive(asio::buffer(&first_byte_, 1), Socket::message_peek,
+                           std::move(on_first_byte));
   }
   void StartGoodbye(absl::AnyInvocable<void()> done) override {
     stream_.async_shutdown([done = std::move(done)](const Error&) mutable { done(); });
@@ -92,6 +103,24 @@ class TlsTransport : public StreamTransport<asio::ssl::stream<Transport::Socket>
   }
 
  private:
+  // Reads until the client closes, because unread bytes would reset the connection before the
+  // response is seen.
+  void RefusePlainText(absl::AnyInvocable<void(bool ok)> done) {
+    constexpr absl::string_view kHint =
+        "<Error><Code>InvalidRequest</Code><Message>This port serves only HTTPS. Use https:// "
+        "instead of http://.</Message></Error>\n";
+    const std::string response = absl::StrCat(
+        "HTTP/1.1 400 Bad Request\r\nContent-Type: application/xml\r\nConnection: close\r\n"
+        "Content-Length: ",
+        kHint.size(), "\r\n\r\n", kHint);
+    Error ignored;
+    socket().write_some(asio::buffer(response), ignored);
+    socket().shutdown(Socket::shutdown_send, ignored);
+    asio::async_read(socket(), asio::dynamic_buffer(joined_, KiB(32)),
+                     [done = std::move(done)](const Error&, size_t) mutable { done(false); });
+  }
+
+  char first_byte_ = 0;
   std::string joined_;
 };
 

@@ -36,6 +36,7 @@
 #include "common/env/sockets/tcp_socket.h"
 #include "common/env/steady_condition.h"
 #include "s3/http/connection.h"
+#include "s3/http/own_certificate.h"
 
 namespace ballast::s3 {
 namespace {
@@ -129,17 +130,21 @@ void TlsContext::Refresh() {
 }
 
 absl::Status TlsContext::ReadAgain() {
-  ASSIGN_OR_RETURN(const std::string certificate,
-                   ReadPemFile("--tls-certificate", files_.certificate));
-  ASSIGN_OR_RETURN(const std::string key, ReadPemFile("--tls-key", files_.key));
-  const std::string content = absl::StrCat(certificate, key);
+  security::Credentials read;
+  if (files_.own != nullptr) {
+    ASSIGN_OR_RETURN(read, files_.own->Current(files_.own_names));
+  } else {
+    ASSIGN_OR_RETURN(read.certificate, ReadPemFile("--tls-certificate", files_.certificate));
+    ASSIGN_OR_RETURN(read.key, ReadPemFile("--tls-key", files_.key));
+  }
+  const std::string content = absl::StrCat(read.certificate, read.key);
   {
     absl::MutexLock lock(&mu_);
     if (std::exchange(content_, content) == content) {
       return absl::OkStatus();
     }
   }
-  ASSIGN_OR_RETURN(auto context, MakeContext(certificate, key));
+  ASSIGN_OR_RETURN(auto context, MakeContext(read.certificate, read.key));
   absl::MutexLock lock(&mu_);
   current_ = std::move(context);
   return absl::OkStatus();

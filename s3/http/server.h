@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,11 +26,16 @@
 
 namespace ballast::s3 {
 
+class OwnCertificate;
+
 // PEM files. They are read again when they change; a pair that does not fit is logged, and the old
 // one stays in use.
 struct TlsFiles {
   std::string certificate;  // the server's, then those between it and the root
   std::string key;
+  // If set, instead of the files.
+  std::shared_ptr<OwnCertificate> own = nullptr;
+  std::set<std::string> own_names = {};
 };
 
 struct ServerOptions {

@@ -97,7 +97,7 @@ RULES = [
     (r"services/server_main", [r"common/", r"services/server_main"]),
     (r"replication/core/",
      [BASE, TYPES, MESSAGES, r"replication/core/", r"catalog/(config/check_budget|protocol/version_ids)\.h"]),
-    (r"s3/http/", [BASE, ENV, r"catalog/protocol/", r"s3/http/"]),
+    (r"s3/http/", [BASE, ENV, r"common/security/", r"catalog/protocol/", r"s3/http/"]),
     *[(rf"s3/{layer}/",
        [r"common/", r"client/", r"catalog/", MESSAGES, *[rf"s3/{below}/" for below in S3_LAYERS[:index + 1]]])
       for index, layer in enumerate(S3_LAYERS)],

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "admin/message_json.h"
@@ -41,6 +42,9 @@
 #include "common/base/crc.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
+#include "common/env/optional_thread.h"
+#include "common/rpc/channel_pool.h"
+#include "common/rpc/unary_call.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
 #include "protos/admin_cluster.pb.h"
@@ -50,6 +54,8 @@
 #include "protos/shardctl_service.pb.h"
 #include "protos/versions.pb.h"
 #include "replication/progress.h"
+#include "s3/api/options.h"
+#include "s3/http/own_certificate.h"
 #include "s3/observe/tracer.h"
 
 namespace ballast::admin {
@@ -125,14 +131,41 @@ absl::StatusOr<api::DescribeResponse> Describe(Call& call, const api::DescribeRe
   api::DescribeResponse response;
   response.set_version(VersionText());
   response.set_cluster_id(call.cluster_id());
+  if (call.endpoint == nullptr || call.endpoint->url_without_port.empty()) return response;
+  response.set_s3_url(absl::StrCat(call.endpoint->url_without_port, ":", call.s3_port));
+  if (const auto& tls = call.endpoint->http.tls; tls.has_value() && tls->own != nullptr) {
+    ASSIGN_OR_RETURN(const security::Credentials own, tls->own->Current(tls->own_names));
+    response.set_https_authority(own.authority);
+  }
   return response;
+}
+
+// Asks each machine, because only the members of groups have reported.
+void AddReleases(Call& call, const std::vector<v1::Node>& nodes, api::GetStatusResponse& part) {
+  constexpr absl::Duration kReleaseTimeout = absl::Seconds(1);
+  constexpr size_t kMachinesAtOnce = 32;
+  std::vector<absl::StatusOr<api::DescribeResponse>> responses(nodes.size());
+  const auto ask = [&](size_t i) {
+    if (nodes[i].state() == v1::NODE_STATE_REMOVED) return;
+    responses[i] =
+        CallServer<api::DescribeResponse>(*MakeChannel(nodes[i].address()), call.cluster_id(),
+                                          api::DescribeRequest(), kReleaseTimeout);
+  };
+  RunInParallel(nodes.size(), ask, kMachinesAtOnce);
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (nodes[i].state() == v1::NODE_STATE_REMOVED) continue;
+    api::GetStatusResponse::Release& release = *part.add_releases();
+    release.set_machine(nodes[i].name());
+    if (responses[i].ok())
+      release.set_release(std::string(absl::StripPrefix(responses[i]->version(), "ballast ")));
+  }
 }
 
 using StatusPart = std::future<api::GetStatusResponse>;
 
 // Runs add(call, response) on an empty response, in another thread if one can be started.
 template <typename Add>
-StatusPart StartStatusPart(Call& call, Add add) {
+StatusPart StartStatusPart(Call& call, const Add& add) {
   return std::async(std::launch::async | std::launch::deferred, [&call, add] {
     api::GetStatusResponse part;
     add(call, part);
@@ -182,7 +215,7 @@ void AddFenceNotice(Call& call, api::GetStatusResponse& status) {
 }
 
 // Each call waits its turn at a busy master, so independent parts run at the same time.
-absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatusRequest&) {
+absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatusRequest& request) {
   ASSIGN_OR_RETURN(client::ClusterStatus status, call.client.Status(&call.cancel));
   if (call.is_brief) {
     const auto groups = client::GetMaintenance(call.client, status, &call.cancel);
@@ -203,6 +236,12 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
     }));
   }
   if (status.controller.ok()) parts.push_back(StartStatusPart(call, AddRotationStatus));
+  if (request.with_releases() && status.nodes.size() > 1) {
+    parts.push_back(
+        StartStatusPart(call, [nodes = status.nodes](Call& own, api::GetStatusResponse& part) {
+          AddReleases(own, nodes, part);
+        }));
+  }
   // Until the disks have reported, an intact record may be unreadable.
   const bool reported =
       std::ranges::none_of(status.members, [](const client::MemberStatus& member) {

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "admin/rate_limits.h"
+#include "catalog/documents/setting_plan.h"
 #include "catalog/policy/grants.h"
 #include "catalog/policy/policy.h"
 #include "catalog/records/records.h"
@@ -134,7 +135,8 @@ class IdentityPlanner {
     RETURN_IF_ERROR(client::ValidatePolicyName(entry.name()));
     RETURN_IF_ERROR(s3::iam::ParseNamedPolicy(entry.policy()).status());
     const client::NamedPolicy* const before = FindStored(stored_.policies, entry.name());
-    if (before != nullptr && before->text == entry.policy()) return Effect::kNone;
+    if (before != nullptr && s3::setting::IsEquivalent(before->text, entry.policy()))
+      return Effect::kNone;
     *plan_.changes.add_policies() = entry;
     return before == nullptr ? Effect::kCreate : Effect::kUpdate;
   }
@@ -368,7 +370,8 @@ void ApplyEntry(const Identities::User& entry, client::User& user) {
   if (entry.has_display_name())
     user.display_name = entry.display_name().empty() ? user.name : entry.display_name();
   if (entry.has_email()) user.email = entry.email();
-  if (entry.has_policy()) user.policy = entry.policy();
+  if (entry.has_policy() && !s3::setting::IsEquivalent(user.policy, entry.policy()))
+    user.policy = entry.policy();
   if (entry.has_incarnation()) user.incarnation = entry.incarnation();
   user.limits = MergeLimits(entry.limits(), user.limits);
 }
@@ -378,7 +381,8 @@ void ApplyEntry(const Identities::Key& entry, client::AccessKey& key) {
   if (entry.has_disabled()) key.disabled = entry.disabled();
   if (entry.has_name()) key.name = entry.name();
   if (entry.has_description()) key.description = entry.description();
-  if (entry.has_policy()) key.policy = entry.policy();
+  if (entry.has_policy() && !s3::setting::IsEquivalent(key.policy, entry.policy()))
+    key.policy = entry.policy();
   if (entry.has_expires_unix_ms()) key.expires_unix_ms = entry.expires_unix_ms();
   if (entry.has_read_only()) key.read_only = entry.read_only();
   if (entry.has_buckets())

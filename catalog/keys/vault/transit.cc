@@ -21,6 +21,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
+#include "catalog/keys/vault/refused_logins.h"
 #include "catalog/keys/vault/settings.h"
 #include "catalog/protocol/curl_handles.h"
 #include "catalog/protocol/url.h"
@@ -233,39 +234,6 @@ namespace {
 
 constexpr absl::Duration kLoginPauseMax = absl::Minutes(1);
 constexpr absl::Duration kUnrenewablePause = absl::Minutes(5);
-// Vault locks a role for all of its users after five invalid secrets that are under 15 minutes apart.
-constexpr absl::Duration kInvalidSecretPause = absl::Minutes(16);
-
-// All nodes try again at the same times of the day, so that Vault forgets their failures in between.
-absl::Duration PauseAfterInvalidSecret() {
-  const absl::Duration now = RealClock().WallNow() - absl::UnixEpoch();
-  return absl::Ceil(now + kInvalidSecretPause, absl::Minutes(20)) - now;
-}
-
-// The logins of one process share what they have learned of invalid secrets. Thread-safe.
-class InvalidSecrets {
- public:
-  static InvalidSecrets& OfProcess() {
-    static auto* const secrets = new InvalidSecrets();
-    return *secrets;
-  }
-
-  absl::Status Check(const std::string& login, SteadyTime now) {
-    const absl::MutexLock lock(&mu_);
-    std::erase_if(refusals_, [now](const auto& entry) { return entry.second.first <= now; });
-    const auto found = refusals_.find(login);
-    return found == refusals_.end() ? absl::OkStatus() : found->second.second;
-  }
-
-  void Add(const std::string& login, SteadyTime until, const absl::Status& refusal) {
-    const absl::MutexLock lock(&mu_);
-    refusals_[login] = {until, refusal};
-  }
-
- private:
-  absl::Mutex mu_;
-  std::map<std::string, std::pair<SteadyTime, absl::Status>> refusals_ ABSL_GUARDED_BY(mu_);
-};
 
 SteadyTime RenewalTime(const Reply& reply, SteadyTime now) {
   return now + (reply.lease > absl::ZeroDuration() ? reply.lease / 3 : kUnrenewablePause);
@@ -378,12 +346,17 @@ absl::StatusOr<Session::Token> Session::LogIn() {
   const std::string login = absl::StrJoin(
       {settings_.endpoint, settings_.vault_namespace, settings_.auth_mount, settings_.role, secret},
       "\n");
-  RETURN_IF_ERROR(InvalidSecrets::OfProcess().Check(login, now));
   Fields fields;
   fields[approle ? "role_id" : "role"] = settings_.role;
   fields[approle ? "secret_id" : "jwt"] = secret;
-  ASSIGN_OR_RETURN(const Reply reply,
-                   Send(absl::StrCat("auth/", settings_.auth_mount, "/login"), "", fields));
+  absl::StatusOr<Reply> sent;
+  const auto attempt = [&] {
+    sent = Send(absl::StrCat("auth/", settings_.auth_mount, "/login"), "", fields);
+    return sent.ok() && sent->status == 400 ? std::optional(sent->error) : std::nullopt;
+  };
+  if (const auto refusal = approle ? TryLogin(login, attempt) : attempt())
+    sent = Reply{.error = *refusal};
+  ASSIGN_OR_RETURN(const Reply reply, sent);
   const absl::MutexLock lock(&mu_);
   if (!reply.token.empty()) {
     refusal_ = {};
@@ -398,9 +371,6 @@ absl::StatusOr<Session::Token> Session::LogIn() {
       absl::StrCat("Vault refuses the login (", reply.error, "); check ",
                    approle ? "approle_id, approle_secret" : "kubernetes_role", " and auth_mount"));
   if (approle) refusal_.status.SetPayload(kAppRolePayload, absl::Cord());
-  if (approle && reply.status == 400) {
-    InvalidSecrets::OfProcess().Add(login, now + PauseAfterInvalidSecret(), refusal_.status);
-  }
   return refusal_.status;
 }
 

@@ -1305,6 +1305,10 @@ export interface DescribeResponse {
   /** "ballast 1.0.0" */
   version: string;
   cluster_id: string;
+  /** where the server's own machine finds its S3 endpoint; absent without one */
+  s3_url?: string;
+  /** PEM; only if the endpoint's certificate is the store's own */
+  https_authority?: string;
 }
 
 /** Another S3 store. Its secret is never returned. */
@@ -1966,7 +1970,10 @@ export interface GetShardMapRequest {
   shards?: number[];
 }
 
-export type GetStatusRequest = Record<string, never>;
+export interface GetStatusRequest {
+  /** also ask each machine for its release */
+  with_releases?: boolean;
+}
 
 export interface GetStatusResponse {
   cluster_id: string;
@@ -1999,6 +2006,14 @@ export interface GetStatusResponse {
   master_groups?: MasterGroups;
   /** absent unless every group has reported its totals */
   space?: Space;
+  /** only with `with_releases`, and with several machines */
+  releases: GetStatusResponseRelease[];
+}
+
+export interface GetStatusResponseRelease {
+  machine: string;
+  /** "1.0.0"; absent if the machine does not respond */
+  release?: string;
 }
 
 export interface GetSwitchStateRequest {

@@ -3,6 +3,6 @@ apiVersion: v2
 name: ballast
 description: A replicated object store with an S3 endpoint
 type: application
-version: 1.1.0
-appVersion: "1.1.0"
+version: 2.0.0
+appVersion: "2.0.0"
 kubeVersion: ">=1.23.0-0"

@@ -43,8 +43,9 @@ namespace ballast::client {
 namespace {
 
 absl::Status RunStatus(Command& command, bool verbose) {
-  ASSIGN_OR_RETURN(const auto response,
-                   command.Call<api::GetStatusResponse>(api::GetStatusRequest()));
+  api::GetStatusRequest request;
+  request.set_with_releases(true);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::GetStatusResponse>(request));
   command.failed = command.options.check &&
                    WorstSeverity({response.findings().begin(), response.findings().end()}) >=
                        v1::Finding::SEVERITY_UNKNOWN;

@@ -73,8 +73,13 @@ absl::Status LostCall(const admin::Method& method, const absl::Status& status) {
                           : status;
 }
 
-// A server keeps the audit log, and only it has the store's key file.
+bool IsDescribe(const admin::Message& request) {
+  return request.GetDescriptor() == api::DescribeRequest::descriptor();
+}
+
+// A server keeps the audit log, and only it has the store's key file and knows its endpoint.
 bool PrefersServer(const admin::Message& request) {
+  if (IsDescribe(request)) return true;
   if (request.GetDescriptor() == api::GetEncryptionRequest::descriptor()) {
     return !static_cast<const api::GetEncryptionRequest&>(request).has_key_file();
   }
@@ -178,7 +183,7 @@ class ClusterAdmin final : public AdminClient {
     grpc::ClientContext context;
     // Like the subcommand, a method may work for longer than it retries; the channel notices a dead server.
     PrepareContext(context, cluster_id_,
-                   PrefersServer(request) ? absl::InfiniteDuration() : kProbeTimeout);
+                   IsDescribe(request) ? kProbeTimeout : absl::InfiniteDuration());
     context.AddMetadata(admin::kTimeoutHeader, absl::StrCat(absl::ToInt64Milliseconds(timeout)));
     context.AddMetadata(admin::kControllerTimeoutHeader,
                         absl::StrCat(absl::ToInt64Milliseconds(patience_)));

@@ -442,7 +442,7 @@ void AddBackupVerbs(client::Verbs& verbs) {
       .Positionals("DISK", &options->disks, "All disks of the store; disk{1...4} expands to four",
                    /*required=*/false)
       .NoEnvironment()
-      .Bool("--dry-run", &options->dry_run,
+      .Bool("-n,--dry-run", &options->dry_run,
             "Verify the file and compare it with the disks, if given; change nothing")
       .Bool("--force", &options->force,
             "Move existing metadata aside; accept disks that are all empty")

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballast/objects/endpoint_objects.h"
 
-#include <unistd.h>
+#include <arpa/inet.h>
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
+#include <cstring>
 #include <functional>
-#include <future>
+#include <map>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <utility>
@@ -23,85 +24,36 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "admin/message_json.h"
 #include "catalog/documents/tags.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/version_ids.h"
 #include "catalog/protocol/xml.h"
 #include "common/base/byte_units.h"
-#include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/env/optional_thread.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
 #include "programs/ballast/command.h"
-#include "programs/ballast/objects/folder_transfer.h"
-#include "programs/ballast/objects/s3_names.h"
-#include "programs/ballast/output/json_output.h"
-#include "programs/ballast/output/progress_bar.h"
+#include "programs/ballast/objects/large_files.h"
+#include "programs/ballast/objects/local_files.h"
 #include "programs/ballast/output/text_output.h"
 #include "replication/transfer/listing_page.h"
 #include "replication/transfer/remote_store.h"
-#include "s3/body/checksum.h"
 
 namespace ballast::client {
 namespace {
-
-// Operations on single objects through S3, as the command's options describe them. Keys are
-// BUCKET/KEY. Results have only the fields that S3 exposes. Thread-safe.
-//
-// Errors: those of RemoteStore, but with Ballast's reason where a cluster would give one.
-class EndpointClient {
- public:
-  explicit EndpointClient(const Command& command);
-
-  absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key);
-  // Finishes `sink` only after it has received the whole range of one object.
-  absl::StatusOr<GetResult> Get(const std::string& key, Sink& sink, Progress& progress);
-  // These two abort their multipart upload if they fail.
-  absl::StatusOr<PutResult> Put(const std::string& key, Source& source, Progress& progress);
-  absl::StatusOr<PutResult> Copy(const std::string& from, const std::string& to,
-                                 Progress& progress);
-  // Returns the id of the delete marker, if it added one.
-  absl::StatusOr<std::optional<uint64_t>> Remove(const std::string& key);
-
-  // A GET of a bucket, or of the list of buckets.
-  absl::StatusOr<std::string> ReadListing(const std::string& bucket,
-                                          s3::importer::QueryPairs query);
-
- private:
-  using Request = s3::importer::StoreRequest;
-  using Reply = absl::StatusOr<s3::importer::StoreReply>;
-  // Sends a part with the given request, on a thread of its own, and returns its ETag.
-  using SendPart = std::function<absl::StatusOr<std::string>(Request)>;
-  // Returns null after the last part.
-  using NextPart = std::function<absl::StatusOr<SendPart>()>;
-
-  absl::StatusOr<Request> RequestFor(const std::string& key) const;
-  Reply Head(const Request& request);
-  // `before_attempt` may be null.
-  Reply Write(const Request& request, const std::function<void()>& before_attempt = nullptr);
-  Reply WriteRange(Request request, Source& source, uint64_t offset, uint64_t size_bytes,
-                   Progress& progress);
-  Reply WriteInParts(Request request, const NextPart& next);
-  Reply FillUpload(const Request& upload, const NextPart& next);
-  Reply CopyInParts(const Request& source, const s3::importer::Headers& described,
-                    uint64_t size_bytes, Request copy, Progress& progress);
-
-  const CliOptions& options_;
-  const Cancellation& cancel_;
-  s3::importer::RemoteStore store_;
-};
 
 using s3::importer::HeaderOf;
 using s3::importer::Headers;
 using s3::importer::RootText;
 using s3::importer::StoreReply;
+using Request = s3::importer::StoreRequest;
+using Reply = absl::StatusOr<StoreReply>;
 
 constexpr char kMetaPrefix[] = "x-amz-meta-";
 constexpr uint64_t kPieceBytes = KiB(256);
@@ -110,6 +62,7 @@ constexpr uint64_t kPartBytes = MiB(16);
 constexpr uint32_t kPartsPerDoubling = 2000;
 constexpr uint64_t kSingleCopyBytesMax = GiB(5);
 constexpr uint64_t kCopiedPartBytes = MiB(256);
+constexpr size_t kRemovalsInFlight = 8;
 constexpr absl::Duration kDefaultRetryTime = absl::Seconds(8);
 
 // The number of RemoteStore's pauses that fit into the timeout.
@@ -121,12 +74,19 @@ uint32_t RetriesOf(const CliOptions& options) {
   return retries;
 }
 
-absl::Status WithReason(const absl::Status& status) {
-  const std::string code = s3::importer::ErrorCodeOf(status);
+absl::Status WithReason(const std::string& code, const absl::Status& status) {
+  if (code == "PreconditionFailed")
+    return MakeError(v1::REASON_GENERATION_MISMATCH, status.message());
+  if (code == "BadDigest")
+    return absl::AbortedError("BadDigest: the content changed while it was sent");
   if (code == "NoSuchKey") return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such object");
   if (code == "NoSuchVersion") return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such version");
   if (code == "InvalidRange") return MakeError(v1::REASON_OUT_OF_RANGE, status.message());
   return status;
+}
+
+absl::Status WithReason(const absl::Status& status) {
+  return WithReason(s3::importer::ErrorCodeOf(status), status);
 }
 
 absl::Status InvalidResponse(absl::string_view what) {
@@ -135,6 +95,27 @@ absl::Status InvalidResponse(absl::string_view what) {
 
 uint64_t VersionOf(const Headers& headers) {
   return ParseVersionId(HeaderOf(headers, "x-amz-version-id")).value_or(0);
+}
+
+void SetEtag(const std::string& etag, v1::ObjectInfo& object) {
+  v1::UserMetadata& entry = *object.add_metadata();
+  entry.set_name(s3::kEtagName);
+  entry.set_value(etag);
+}
+
+// As in the header x-amz-checksum-crc32c.
+std::string EncodeCrc32c(Crc32c crc) {
+  const uint32_t big_endian = htonl(crc.value);
+  return absl::Base64Escape({reinterpret_cast<const char*>(&big_endian), sizeof(big_endian)});
+}
+
+// 0 for any other text.
+Crc32c DecodeCrc32c(absl::string_view text) {
+  std::string bytes;
+  uint32_t big_endian = 0;
+  if (absl::Base64Unescape(text, &bytes) && bytes.size() == sizeof(big_endian))
+    std::memcpy(&big_endian, bytes.data(), sizeof(big_endian));
+  return {ntohl(big_endian)};
 }
 
 absl::StatusOr<v1::ObjectInfo> ObjectOf(const std::string& key, const Headers& headers) {
@@ -154,6 +135,7 @@ absl::StatusOr<v1::ObjectInfo> ObjectOf(const std::string& key, const Headers& h
   object.set_size_bytes(size_bytes);
   object.set_modified_unix_ms(unix_ms("last-modified"));
   s3::SetVersionId(HeaderOf(headers, s3::kVersionIdHeader), object);
+  SetEtag(s3::importer::BareEtag(HeaderOf(headers, "etag")), object);
   if (const std::string mode = HeaderOf(headers, "x-amz-object-lock-mode"); !mode.empty()) {
     v1::Retention& retention = *object.mutable_lock()->mutable_retention();
     retention.set_mode(mode == "COMPLIANCE" ? v1::RETENTION_MODE_COMPLIANCE
@@ -189,6 +171,12 @@ absl::Status AddMetadataHeaders(const MetadataPairs& metadata, Headers& headers)
   return absl::OkStatus();
 }
 
+// S3 gives a copy the bucket's defaults for these, unless the request repeats them.
+bool IsKeptByCopy(absl::string_view header) {
+  return header == "x-amz-storage-class" ||
+         absl::StartsWith(header, "x-amz-server-side-encryption");
+}
+
 absl::StatusOr<PutResult> StoredAs(const absl::StatusOr<StoreReply>& reply, uint64_t size_bytes) {
   RETURN_IF_ERROR(reply.status());
   PutResult result;
@@ -202,12 +190,124 @@ std::string EtagOfReply(const StoreReply& reply) {
   return reply.body.empty() ? HeaderOf(reply.headers, "etag") : RootText(reply.body, "ETag");
 }
 
-EndpointClient::EndpointClient(const Command& command)
-    : options_(command.options),
-      cancel_(command.cancel),
-      store_(*command.endpoint, RetriesOf(command.options), command.cancel) {}
+class EndpointObjects final : public ObjectPath {
+ public:
+  explicit EndpointObjects(Command& command)
+      : command_(command), store_(*command.endpoint, RetriesOf(command.options), command.cancel) {}
 
-absl::StatusOr<EndpointClient::Request> EndpointClient::RequestFor(const std::string& key) const {
+  absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key) override;
+  absl::Status List(const ListQuery& query, VisitPage visit) override;
+  absl::StatusOr<std::vector<std::string>> Buckets() override;
+  absl::StatusOr<PutResult> Put(const std::string& key, Source& source,
+                                const PutOptions& put) override;
+  // Finishes `sink` only after it has received the whole range of one object.
+  absl::StatusOr<GetResult> Get(const std::string& key, Sink& sink,
+                                const GetOptions& options) override;
+  absl::StatusOr<CopyResult> Copy(const std::string& source, uint64_t size_bytes,
+                                  const std::string& etag, const std::string& target,
+                                  const CopyOptions& copy) override;
+  std::vector<Removed> Remove(absl::Span<const Removal> removals) override;
+  uint64_t PartBytes(const std::string& /*key*/, uint64_t size_bytes) override {
+    return size_bytes <= kPartBytes ? 0
+                                    : std::max(kPartBytes, CeilDiv(size_bytes, kUploadPartsMax));
+  }
+  absl::StatusOr<std::unique_ptr<Upload>> OpenUpload(const std::string& key, const PutOptions& put,
+                                                     const std::string& id) override;
+
+  // A GET of a bucket, or of the list of buckets.
+  absl::StatusOr<std::string> ReadListing(const std::string& bucket,
+                                          s3::importer::QueryPairs query);
+
+ private:
+  class Multipart;
+
+  absl::StatusOr<Request> RequestFor(const std::string& key, const std::string& version = "") const;
+  Reply Head(const Request& request);
+  // `before_attempt` may be null.
+  Reply Write(const Request& request, const std::function<void()>& before_attempt = nullptr);
+  Reply WriteBody(Request request, Source& source, Crc32c& crc);
+  // Begins it if `id` is empty.
+  absl::StatusOr<std::unique_ptr<Multipart>> OpenMultipart(Request request, std::string id = "");
+  absl::StatusOr<PutResult> CopyInParts(const Request& original, const StoreReply& head,
+                                        uint64_t size_bytes, Request copy, Progress& progress);
+  Removed RemoveOne(const Removal& removal);
+  absl::Status RemoveTogether(absl::Span<const Removal> removals, std::vector<Removed>& results);
+
+  Command& command_;
+  const CliOptions& options_ = command_.options;
+  s3::importer::RemoteStore store_;
+};
+
+class EndpointObjects::Multipart final : public Upload {
+ public:
+  // `request` has the upload's id as its query.
+  Multipart(EndpointObjects& objects, Request request, bool has_checksums)
+      : objects_(objects), request_(std::move(request)), has_checksums_(has_checksums) {}
+
+  std::string id() const override { return request_.query.front().second; }
+
+  absl::StatusOr<std::map<uint32_t, StoredPart>> Parts() override {
+    std::map<uint32_t, StoredPart> parts;
+    for (size_t before = SIZE_MAX; before != parts.size();) {
+      before = parts.size();
+      const std::string after = absl::StrCat(parts.empty() ? 0 : parts.rbegin()->first);
+      ASSIGN_OR_RETURN(const StoreReply reply, objects_.store_.CallWithRetries(request_.With(
+                                                   "GET", {{"part-number-marker", after}})));
+      pugi::xml_document document;
+      ASSIGN_OR_RETURN(const auto root, s3::ParseRoot(document, reply.body, "ListPartsResult"));
+      for (const pugi::xml_node part : root.children("Part")) {
+        parts[part.child("PartNumber").text().as_uint()] = {
+            part.child("Size").text().as_ullong(), DecodeCrc32c(part.child_value("ChecksumCRC32C")),
+            s3::TextOf(part, "ETag")};
+      }
+      if (s3::TextOf(root, "IsTruncated") != "true") break;
+    }
+    return parts;
+  }
+
+  absl::StatusOr<StoredPart> PutPart(uint32_t number, Source& source) override {
+    StoredPart part{source.size_bytes().value_or(0)};
+    ASSIGN_OR_RETURN(const StoreReply reply,
+                     objects_.WriteBody(PartRequest(number), source, part.crc32c));
+    part.id = EtagOfReply(reply);
+    return part;
+  }
+
+  absl::StatusOr<PutResult> Complete(const std::vector<StoredPart>& parts) override {
+    pugi::xml_document document;
+    pugi::xml_node root = s3::AddRoot(document, "CompleteMultipartUpload");
+    uint64_t size_bytes = 0;
+    for (uint32_t number = 0; const StoredPart& part : parts) {
+      const pugi::xml_node node = root.append_child("Part");
+      s3::AddNumber(node, "PartNumber", ++number);
+      s3::AddText(node, "ETag", part.id);
+      if (has_checksums_) s3::AddText(node, "ChecksumCRC32C", EncodeCrc32c(part.crc32c));
+      size_bytes += part.size_bytes;
+    }
+    Request complete = request_.With("POST");
+    complete.document = s3::ToText(document);
+    if (objects_.options_.if_generation_match.has_value()) complete.headers["if-none-match"] = "*";
+    return StoredAs(objects_.Write(complete), size_bytes);
+  }
+
+  absl::Status Abort() override {
+    Request abort = request_.With("DELETE");
+    abort.is_cleanup = true;
+    return objects_.store_.Call(abort).status();
+  }
+
+  Request PartRequest(uint32_t number) const {
+    return request_.With("PUT", {{"partNumber", absl::StrCat(number)}});
+  }
+
+ private:
+  EndpointObjects& objects_;
+  const Request request_;
+  const bool has_checksums_;
+};
+
+absl::StatusOr<Request> EndpointObjects::RequestFor(const std::string& key,
+                                                    const std::string& version) const {
   Request request;
   request.bucket = std::string(BucketOfKey(key));
   // Without a key, the request would create or delete the bucket.
@@ -215,16 +315,13 @@ absl::StatusOr<EndpointClient::Request> EndpointClient::RequestFor(const std::st
     return InvalidArgument("at an endpoint, a key has the form BUCKET/KEY");
   if (IsReservedKey(key)) return InvalidArgument("system objects need --cluster");
   request.key = key.substr(request.bucket.size() + 1);
-  if (options_.version_id.has_value()) {
-    const std::string& kept = options_.kept_version_id;
-    request.query = {{"versionId", kept.empty() ? VersionIdText(*options_.version_id) : kept}};
-  }
+  if (!version.empty()) request.query = {{"versionId", version}};
   request.silence_max = std::clamp(options_.timeout, absl::Seconds(1), request.silence_max);
   return request;
 }
 
-absl::StatusOr<std::string> EndpointClient::ReadListing(const std::string& bucket,
-                                                        s3::importer::QueryPairs query) {
+absl::StatusOr<std::string> EndpointObjects::ReadListing(const std::string& bucket,
+                                                         s3::importer::QueryPairs query) {
   Request request;
   request.bucket = bucket;
   request.query = std::move(query);
@@ -233,7 +330,7 @@ absl::StatusOr<std::string> EndpointClient::ReadListing(const std::string& bucke
   return std::move(reply.body);
 }
 
-EndpointClient::Reply EndpointClient::Head(const Request& request) {
+Reply EndpointObjects::Head(const Request& request) {
   Reply reply = store_.CallWithRetries(request.With("HEAD"));
   if (reply.ok() || absl::IsUnavailable(reply.status())) return reply;
   // Only the response to GET says why.
@@ -241,17 +338,19 @@ EndpointClient::Reply EndpointClient::Head(const Request& request) {
   return why.code() == reply.status().code() ? WithReason(why) : reply.status();
 }
 
-absl::StatusOr<v1::ObjectInfo> EndpointClient::Stat(const std::string& key) {
-  ASSIGN_OR_RETURN(const Request request, RequestFor(key));
+absl::StatusOr<v1::ObjectInfo> EndpointObjects::Stat(const std::string& key) {
+  ASSIGN_OR_RETURN(const Request request, RequestFor(key, options_.version_text));
   ASSIGN_OR_RETURN(const StoreReply reply, Head(request));
   return ObjectOf(key, reply.headers);
 }
 
-absl::StatusOr<GetResult> EndpointClient::Get(const std::string& key, Sink& sink,
-                                              Progress& progress) {
-  ASSIGN_OR_RETURN(Request request, RequestFor(key));
-  const uint64_t offset = options_.offset_bytes;
-  uint64_t wanted = std::min(options_.length_bytes.value_or(UINT64_MAX), UINT64_MAX - offset);
+absl::StatusOr<GetResult> EndpointObjects::Get(const std::string& key, Sink& sink,
+                                               const GetOptions& options) {
+  ASSIGN_OR_RETURN(Request request, RequestFor(key, options_.version_text));
+  Progress unseen;
+  Progress& progress = options.progress != nullptr ? *options.progress : unseen;
+  const uint64_t offset = options.offset_bytes;
+  uint64_t wanted = std::min(options.length_bytes.value_or(UINT64_MAX), UINT64_MAX - offset);
   GetResult result;
   uint64_t& done = result.delivered_bytes;
   const auto read = [&](bool ranged) -> absl::Status {
@@ -282,7 +381,7 @@ absl::StatusOr<GetResult> EndpointClient::Get(const std::string& key, Sink& sink
   };
   for (uint32_t attempt = 0;; ++attempt) {
     const uint64_t before = done;
-    absl::Status status = read(offset + done > 0 || options_.length_bytes.has_value());
+    absl::Status status = read(offset + done > 0 || options.length_bytes.has_value());
     const std::string code = s3::importer::ErrorCodeOf(status);
     // S3 refuses every range of an empty object.
     if (code == "InvalidRange" && offset + done == 0) status = read(false);
@@ -296,8 +395,7 @@ absl::StatusOr<GetResult> EndpointClient::Get(const std::string& key, Sink& sink
   return result;
 }
 
-EndpointClient::Reply EndpointClient::Write(const Request& request,
-                                            const std::function<void()>& before_attempt) {
+Reply EndpointObjects::Write(const Request& request, const std::function<void()>& before_attempt) {
   bool may_have_happened = false;
   for (uint32_t attempt = 0;; ++attempt) {
     if (before_attempt != nullptr) before_attempt();
@@ -321,194 +419,216 @@ EndpointClient::Reply EndpointClient::Write(const Request& request,
   }
 }
 
-// Reads the range twice, because Content-MD5 precedes the body.
-EndpointClient::Reply EndpointClient::WriteRange(Request request, Source& source, uint64_t offset,
-                                                 uint64_t size_bytes, Progress& progress) {
-  std::string piece;
-  uint64_t done = 0;
-  const auto read = [&]() -> absl::StatusOr<absl::string_view> {
-    piece.resize(std::min(kPieceBytes, size_bytes - done));
-    if (piece.empty()) return absl::string_view();
-    ASSIGN_OR_RETURN(const size_t got,
-                     source.ReadAt(offset + done, piece.data(), piece.size(), cancel_));
-    if (got < piece.size())
-      return absl::FailedPreconditionError("the file shrank while being read");
-    done += got;
-    return absl::string_view(piece);
-  };
-  const std::unique_ptr<s3::Hasher> md5 = s3::MakeHasher(s3::ChecksumKind::kMd5);
-  while (done < size_bytes) {
-    ASSIGN_OR_RETURN(const absl::string_view bytes, read());
-    md5->Add(bytes);
-  }
+// Reads the source twice, because the checksum precedes the body.
+Reply EndpointObjects::WriteBody(Request request, Source& source, Crc32c& crc) {
+  const uint64_t size_bytes = request.stream_bytes = source.size_bytes().value_or(0);
+  ASSIGN_OR_RETURN(crc, Crc32cOfRange(source, 0, size_bytes, command_.cancel));
   RETURN_IF_ERROR(source.CheckUnchanged());
-  done = 0;
-  request.headers["content-md5"] = absl::Base64Escape(md5->Finish());
-  request.stream_bytes = size_bytes;
-  request.stream = [&] {
-    absl::StatusOr<absl::string_view> bytes = read();
-    if (bytes.ok()) progress.bytes_done += bytes->size();
-    return bytes;
+  request.headers["x-amz-checksum-crc32c"] = EncodeCrc32c(crc);
+  std::string piece(std::min(kPieceBytes, size_bytes), 0);
+  uint64_t done = 0;
+  request.stream = [&]() -> absl::StatusOr<absl::string_view> {
+    const size_t wanted = std::min<uint64_t>(piece.size(), size_bytes - done);
+    ASSIGN_OR_RETURN(const size_t got, source.ReadAt(done, piece.data(), wanted, command_.cancel));
+    if (got < wanted) return absl::FailedPreconditionError("the file shrank while being read");
+    done += got;
+    return absl::string_view(piece.data(), got);
   };
-  return Write(request, [&] { progress.bytes_done -= std::exchange(done, 0); });
+  return Write(request, [&done] { done = 0; });
 }
 
-EndpointClient::Reply EndpointClient::WriteInParts(Request request, const NextPart& next) {
-  ASSIGN_OR_RETURN(const StoreReply created,
-                   store_.CallWithRetries(request.With("POST", {{"uploads", ""}})));
-  const std::string id = RootText(created.body, "UploadId");
-  if (id.empty()) return InvalidResponse("upload id");
+absl::StatusOr<std::unique_ptr<EndpointObjects::Multipart>> EndpointObjects::OpenMultipart(
+    Request request, std::string id) {
+  if (id.empty()) {
+    ASSIGN_OR_RETURN(const StoreReply created,
+                     store_.CallWithRetries(request.With("POST", {{"uploads", ""}})));
+    id = RootText(created.body, "UploadId");
+    if (id.empty()) return InvalidResponse("upload id");
+  }
   request.query = {{"uploadId", id}};
-  request.headers.clear();
-  Reply reply = FillUpload(request, next);
-  if (reply.ok()) return reply;
-  request.is_cleanup = true;
-  const absl::Status aborted = store_.Call(request.With("DELETE")).status();
-  if (!aborted.ok() && !absl::IsNotFound(aborted)) {
-    Note(
-        absl::StrCat("warning: the upload ", id, " remains until it expires: ", aborted.message()));
-  }
-  return reply;
+  const bool has_checksums = std::exchange(request.headers, {}).contains(s3::kChecksumTypeName);
+  return std::make_unique<Multipart>(*this, std::move(request), has_checksums);
 }
 
-EndpointClient::Reply EndpointClient::FillUpload(const Request& upload, const NextPart& next) {
-  pugi::xml_document document;
-  pugi::xml_node root = s3::AddRoot(document, "CompleteMultipartUpload");
-  // Their destructors wait, so no part is in flight when the upload is aborted.
-  std::deque<std::future<absl::StatusOr<std::string>>> in_flight;
-  uint32_t stored = 0;
-  for (bool more = true; more || !in_flight.empty();) {
-    if (more && in_flight.size() < options_.parallel) {
-      ASSIGN_OR_RETURN(SendPart send, next());
-      more = send != nullptr;
-      if (!more) continue;
-      const size_t number = stored + in_flight.size() + 1;
-      if (number > kUploadPartsMax) return InvalidArgument("the input is too large for one upload");
-      in_flight.push_back(std::async(std::launch::async, std::move(send),
-                                     upload.With("PUT", {{"partNumber", absl::StrCat(number)}})));
-      continue;
-    }
-    ASSIGN_OR_RETURN(const std::string etag, in_flight.front().get());
-    in_flight.pop_front();
-    const pugi::xml_node part = root.append_child("Part");
-    s3::AddNumber(part, "PartNumber", ++stored);
-    s3::AddText(part, "ETag", etag);
-  }
-  Request complete = upload.With("POST");
-  complete.document = s3::ToText(document);
-  if (options_.if_generation_match.has_value()) complete.headers["if-none-match"] = "*";
-  return Write(complete);
-}
-
-absl::StatusOr<PutResult> EndpointClient::Put(const std::string& key, Source& source,
-                                              Progress& progress) {
+absl::StatusOr<std::unique_ptr<Upload>> EndpointObjects::OpenUpload(const std::string& key,
+                                                                    const PutOptions& put,
+                                                                    const std::string& id) {
   ASSIGN_OR_RETURN(Request request, RequestFor(key));
-  RETURN_IF_ERROR(AddMetadataHeaders(options_.metadata, request.headers));
-  progress.bytes_total = source.size_bytes().value_or(0);
+  RETURN_IF_ERROR(AddMetadataHeaders(put.metadata, request.headers));
+  request.headers[s3::kChecksumAlgorithmName] = "CRC32C";
+  request.headers[s3::kChecksumTypeName] = s3::kFullObject;
+  return OpenMultipart(std::move(request), id);
+}
+
+absl::StatusOr<PutResult> EndpointObjects::Put(const std::string& key, Source& source,
+                                               const PutOptions& put) {
+  ASSIGN_OR_RETURN(Request request, RequestFor(key));
+  RETURN_IF_ERROR(AddMetadataHeaders(put.metadata, request.headers));
+  if (put.if_generation_match.has_value()) request.headers["if-none-match"] = "*";
+  const auto put_whole = [&](Source& whole) {
+    Crc32c crc;
+    return StoredAs(WriteBody(request.With("PUT"), whole, crc), whole.size_bytes().value_or(0));
+  };
+  if (source.rereadable()) {
+    const uint64_t part_bytes = PartBytes(key, source.size_bytes().value_or(0));
+    return part_bytes == 0 ? put_whole(source) : PutInParts(command_, key, source, part_bytes, put);
+  }
   uint64_t taken = 0;
   uint32_t parts = 0;
   bool at_end = false;
-  // The next bytes of the source, in a form that can be sent repeatedly.
-  const auto take = [&]() -> absl::StatusOr<std::function<Reply(Request)>> {
-    const uint64_t offset = taken;
-    if (source.rereadable()) {
-      const uint64_t total = *source.size_bytes();
-      taken = std::min(total, offset + std::max(kPartBytes, CeilDiv(total, kUploadPartsMax)));
-      at_end = taken == total;
-      return [this, &source, &progress, offset, size = taken - offset](Request put) {
-        return WriteRange(std::move(put), source, offset, size, progress);
-      };
-    }
-    const auto bytes =
-        std::make_shared<std::string>(kPartBytes << (parts++ / kPartsPerDoubling), 0);
-    ASSIGN_OR_RETURN(const size_t got,
-                     source.ReadAt(offset, bytes->data(), bytes->size(), cancel_));
-    taken += got;
-    at_end = got < bytes->size();
-    return [this, &progress, bytes, got](Request put) {
-      return WriteRange(std::move(put), *MakeStringSource(*bytes), 0, got, progress);
-    };
+  const auto take = [&]() -> absl::StatusOr<std::shared_ptr<std::string>> {
+    const auto bytes = std::make_shared<std::string>();
+    const size_t wanted = kPartBytes << (parts++ / kPartsPerDoubling);
+    absl::StatusOr<size_t> got;
+    bytes->resize_and_overwrite(wanted, [&](char* data, size_t /*size*/) {
+      got = source.ReadAt(taken, data, wanted, command_.cancel);
+      return got.value_or(0);
+    });
+    RETURN_IF_ERROR(got.status());
+    put.progress->bytes_done = taken += *got;
+    at_end = *got < wanted;
+    return bytes;
   };
-  ASSIGN_OR_RETURN(auto first, take());
-  if (at_end) {
-    if (options_.if_generation_match.has_value()) request.headers["if-none-match"] = "*";
-    return StoredAs(first(request.With("PUT")), taken);
-  }
-  const Reply reply = WriteInParts(request, [&]() -> absl::StatusOr<SendPart> {
-    auto send = std::exchange(first, nullptr);
-    if (send == nullptr) {
-      const uint64_t before = taken;
-      if (at_end) return SendPart();
-      ASSIGN_OR_RETURN(send, take());
-      if (taken == before) return SendPart();
+  ASSIGN_OR_RETURN(std::shared_ptr<std::string> first, take());
+  if (at_end) return put_whole(*MakeStringSource(*first));
+  ASSIGN_OR_RETURN(const std::unique_ptr<Upload> upload, OpenUpload(key, put, ""));
+  return FillUpload(command_, *upload, /*may_stay=*/false, [&]() -> absl::StatusOr<SendPart> {
+    std::shared_ptr<std::string> bytes = std::exchange(first, nullptr);
+    if (bytes == nullptr && !at_end) {
+      ASSIGN_OR_RETURN(bytes, take());
     }
-    return [send](Request put) -> absl::StatusOr<std::string> {
-      ASSIGN_OR_RETURN(const StoreReply part, send(std::move(put)));
-      return EtagOfReply(part);
+    if (bytes == nullptr || bytes->empty()) return SendPart();
+    return [&upload, bytes](uint32_t number) {
+      return upload->PutPart(number, *MakeStringSource(*bytes));
     };
   });
-  return StoredAs(reply, taken);
 }
 
-absl::StatusOr<PutResult> EndpointClient::Copy(const std::string& from, const std::string& to,
-                                               Progress& progress) {
-  ASSIGN_OR_RETURN(const Request source, RequestFor(from));
-  ASSIGN_OR_RETURN(Request copy, RequestFor(to));
-  ASSIGN_OR_RETURN(const StoreReply head, Head(source));
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, ObjectOf(from, head.headers));
-  const uint64_t size_bytes = progress.bytes_total = object.size_bytes();
-  copy.headers = {{"x-amz-copy-source", s3::UriEncode(from, s3::Slash::kKept)},
-                  {"x-amz-copy-source-if-match", HeaderOf(head.headers, "etag")}};
+absl::StatusOr<CopyResult> EndpointObjects::Copy(const std::string& source, uint64_t size_bytes,
+                                                 const std::string& etag, const std::string& target,
+                                                 const CopyOptions& copy) {
+  ASSIGN_OR_RETURN(Request request, RequestFor(target));
+  request.headers = {{"x-amz-copy-source", s3::UriEncode(source, s3::Slash::kKept)},
+                     {"x-amz-copy-source-if-match", s3::Quoted(etag)}};
+  ASSIGN_OR_RETURN(const Request original, RequestFor(source));
+  ASSIGN_OR_RETURN(const StoreReply head, Head(original));
   // The endpoint is silent while it copies.
-  copy.silence_max = std::max(copy.silence_max, options_.timeout);
-  if (size_bytes > kSingleCopyBytesMax)
-    return StoredAs(CopyInParts(source, head.headers, size_bytes, copy, progress), size_bytes);
-  if (options_.if_generation_match.has_value()) copy.headers["if-none-match"] = "*";
-  return StoredAs(Write(copy.With("PUT")), size_bytes);
+  request.silence_max = std::max(request.silence_max, options_.timeout);
+  CopyResult result;
+  if (size_bytes > kSingleCopyBytesMax) {
+    ASSIGN_OR_RETURN(result.put, CopyInParts(original, head, size_bytes, request, *copy.progress));
+    return result;
+  }
+  for (const auto& header : head.headers) {
+    if (IsKeptByCopy(header.first)) request.headers.insert(header);
+  }
+  if (copy.if_generation_match.has_value()) request.headers["if-none-match"] = "*";
+  ASSIGN_OR_RETURN(result.put, StoredAs(Write(request.With("PUT")), size_bytes));
+  return result;
 }
 
-EndpointClient::Reply EndpointClient::CopyInParts(const Request& source, const Headers& described,
-                                                  uint64_t size_bytes, Request copy,
-                                                  Progress& progress) {
-  const Headers of_parts = std::exchange(copy.headers, described);
+absl::StatusOr<PutResult> EndpointObjects::CopyInParts(const Request& original,
+                                                       const StoreReply& head, uint64_t size_bytes,
+                                                       Request copy, Progress& progress) {
+  const Headers of_parts = std::exchange(copy.headers, head.headers);
   // Unlike CopyObject, an upload inherits neither metadata nor tags.
-  std::erase_if(copy.headers, [](const auto& header) { return !s3::IsStoredHeader(header.first); });
-  if (described.contains("x-amz-tagging-count")) {
+  std::erase_if(copy.headers, [](const auto& header) {
+    return !s3::IsStoredHeader(header.first) && !IsKeptByCopy(header.first);
+  });
+  if (head.headers.contains("x-amz-tagging-count")) {
     ASSIGN_OR_RETURN(const StoreReply reply,
-                     store_.CallWithRetries(source.With("GET", {{"tagging", ""}})));
+                     store_.CallWithRetries(original.With("GET", {{"tagging", ""}})));
     pugi::xml_document document;
     ASSIGN_OR_RETURN(const pugi::xml_node root, s3::ParseRoot(document, reply.body, "Tagging"));
     ASSIGN_OR_RETURN(const s3::Tags tags, s3::ParseTagging(root, s3::kObjectTagsMax));
     copy.headers[s3::kTaggingName] = s3::EncodeTags(tags);
   }
+  ASSIGN_OR_RETURN(const std::unique_ptr<Multipart> upload, OpenMultipart(std::move(copy)));
   const uint64_t part_bytes = std::max(kCopiedPartBytes, CeilDiv(size_bytes, kUploadPartsMax));
-  uint64_t end = 0;
-  return WriteInParts(copy, [&]() -> absl::StatusOr<SendPart> {
-    if (end == size_bytes) return SendPart();
-    const uint64_t begin = std::exchange(end, std::min(size_bytes, end + part_bytes));
-    return [this, &of_parts, &progress, begin, end](Request put) -> absl::StatusOr<std::string> {
-      put.headers = of_parts;
-      put.headers["x-amz-copy-source-range"] = absl::StrCat("bytes=", begin, "-", end - 1);
-      ASSIGN_OR_RETURN(const StoreReply part, Write(put));
-      progress.bytes_done += end - begin;
-      return EtagOfReply(part);
-    };
-  });
+  const SendPart send = [&](uint32_t number) -> absl::StatusOr<StoredPart> {
+    const uint64_t begin = (number - 1) * part_bytes;
+    const uint64_t end = std::min(size_bytes, begin + part_bytes);
+    Request put = upload->PartRequest(number);
+    put.headers = of_parts;
+    put.headers["x-amz-copy-source-range"] = absl::StrCat("bytes=", begin, "-", end - 1);
+    ASSIGN_OR_RETURN(const StoreReply part, Write(put));
+    progress.bytes_done += end - begin;
+    return StoredPart{.size_bytes = end - begin, .id = EtagOfReply(part)};
+  };
+  uint64_t left = CeilDiv(size_bytes, part_bytes);
+  return FillUpload(command_, *upload, /*may_stay=*/false,
+                    [&] { return left-- > 0 ? send : nullptr; });
 }
 
-absl::StatusOr<std::optional<uint64_t>> EndpointClient::Remove(const std::string& key) {
-  ASSIGN_OR_RETURN(Request request, RequestFor(key));
+Removed EndpointObjects::RemoveOne(const Removal& removal) {
+  ASSIGN_OR_RETURN(Request request, RequestFor(removal.key, removal.version_id));
   // DELETE succeeds for a missing object. A caller who may not read the object may still delete it.
-  const absl::Status found = Head(request).status();
+  const absl::Status found = removal.was_listed ? absl::OkStatus() : Head(request).status();
   if (absl::IsNotFound(found) || absl::IsUnavailable(found)) return found;
   if (options_.bypass_governance) request.headers["x-amz-bypass-governance-retention"] = "true";
-  ASSIGN_OR_RETURN(const StoreReply reply, store_.CallWithRetries(request.With("DELETE")));
-  if (options_.version_id.has_value() || HeaderOf(reply.headers, "x-amz-delete-marker") != "true")
-    return std::nullopt;
-  return VersionOf(reply.headers);
+  if (!removal.etag.empty()) request.headers["if-match"] = s3::Quoted(removal.etag);
+  const Reply reply = store_.CallWithRetries(request.With("DELETE"));
+  if (!reply.ok()) return WithReason(reply.status());
+  v1::DeleteObjectResponse removed;
+  removed.set_delete_marker(HeaderOf(reply->headers, "x-amz-delete-marker") == "true");
+  removed.set_version_id(VersionOf(reply->headers));
+  return removed;
 }
 
-using VisitPage = std::function<absl::Status(const std::vector<v1::ObjectInfo>&)>;
+// Requires: they are in one bucket, and `results` has a success for each.
+absl::Status EndpointObjects::RemoveTogether(absl::Span<const Removal> removals,
+                                             std::vector<Removed>& results) {
+  ASSIGN_OR_RETURN(Request request, RequestFor(removals.front().key));
+  pugi::xml_document document;
+  pugi::xml_node root = s3::AddRoot(document, "Delete");
+  s3::AddText(root, "Quiet", "true");
+  for (const Removal& removal : removals) {
+    const pugi::xml_node node = root.append_child("Object");
+    s3::AddText(node, "Key", removal.key.substr(request.bucket.size() + 1));
+    if (!removal.version_id.empty()) s3::AddText(node, "VersionId", removal.version_id);
+    if (!removal.etag.empty()) s3::AddText(node, "ETag", s3::Quoted(removal.etag));
+  }
+  request.key.clear();
+  request.document = s3::ToText(document);
+  if (options_.bypass_governance) request.headers["x-amz-bypass-governance-retention"] = "true";
+  ASSIGN_OR_RETURN(const StoreReply reply,
+                   store_.CallWithRetries(request.With("POST", {{"delete", ""}})));
+  ASSIGN_OR_RETURN(root, s3::ParseRoot(document, reply.body, "DeleteResult"));
+  for (const pugi::xml_node error : root.children("Error")) {
+    const std::string key = absl::StrCat(request.bucket, "/", error.child_value("Key"));
+    const auto failed = absl::c_find_if(removals, [&](const Removal& removal) {
+      return removal.key == key &&
+             (removal.version_id.empty() || removal.version_id == s3::TextOf(error, "VersionId"));
+    });
+    if (failed == removals.end()) return InvalidResponse("key in an error");
+    const std::string code = s3::TextOf(error, "Code");
+    results[failed - removals.begin()] = WithReason(
+        code, absl::AbortedError(absl::StrCat(code, ": ", s3::TextOf(error, "Message"))));
+  }
+  return absl::OkStatus();
+}
+
+std::vector<Removed> EndpointObjects::Remove(absl::Span<const Removal> removals) {
+  std::vector<Removed> results(removals.size(), v1::DeleteObjectResponse());
+  // XML cannot carry every key.
+  const auto fits_document = [&](const Removal& removal) {
+    return removal.was_listed && BucketOfKey(removal.key) == BucketOfKey(removals.front().key) &&
+           absl::c_none_of(removal.key, absl::ascii_iscntrl) && !absl::EndsWith(removal.key, " ");
+  };
+  if (removals.size() > 1 && absl::c_all_of(removals, fits_document)) {
+    const absl::Status status = RemoveTogether(removals, results);
+    return status.ok() ? results : std::vector<Removed>(removals.size(), status);
+  }
+  // The removals of one key keep their order.
+  std::map<absl::string_view, std::vector<size_t>> by_key;
+  for (size_t i = 0; i < removals.size(); ++i) by_key[removals[i].key].push_back(i);
+  const auto groups = std::ranges::to<std::vector>(std::views::values(by_key));
+  const auto remove = [&](size_t group) {
+    for (const size_t i : groups[group]) results[i] = RemoveOne(removals[i]);
+  };
+  RunInParallel(groups.size(), remove, kRemovalsInFlight);
+  return results;
+}
 
 using s3::importer::ListedEntry;
 using s3::importer::ListingPage;
@@ -532,22 +652,17 @@ absl::StatusOr<ListingPage> ParsePageWithFolders(const std::string& xml, bool ve
 // Joins the listings of buckets, which it must be given in key order.
 class JoinedListing {
  public:
-  JoinedListing(const CliOptions& options, EndpointClient& client, const std::string& prefix,
-                const VisitPage& visit)
-      : options_(options),
-        client_(client),
-        prefix_(prefix),
-        visit_(visit),
-        left_(options.limit == 0 ? UINT64_MAX : options.limit) {
-    last_.set_key(options.start_after);
+  JoinedListing(const ListQuery& query, EndpointObjects& client, VisitPage visit)
+      : query_(query), client_(client), visit_(visit) {
+    last_.set_key(query.start_after);
   }
 
   // `root` is the bucket's name and a slash.
   absl::Status AddBucket(const std::string& root) {
-    const std::string& after = options_.start_after;
+    const std::string& after = query_.start_after;
     const bool starts_inside = absl::StartsWith(after, root);
     if (!starts_inside && root < after) return absl::OkStatus();
-    const bool versions = options_.versions;
+    const bool versions = query_.versions;
     // One entry shows whether such a bucket is listed.
     const bool is_in_folder = !FolderOf(root).empty();
     for (QueryPairs next; left_ > 0;) {
@@ -556,13 +671,16 @@ class JoinedListing {
           {"encoding-type", "url"},
           {"prefix", prefix_.substr(std::min(root.size(), prefix_.size()))},
           {"max-keys", absl::StrCat(is_in_folder ? 1 : std::min<uint64_t>(left_, kListPageMax))}};
-      if (!options_.delimiter.empty()) query.emplace_back("delimiter", options_.delimiter);
+      if (!query_.delimiter.empty()) query.emplace_back("delimiter", query_.delimiter);
       if (next.empty() && starts_inside && after != root)
         query.emplace_back(versions ? "key-marker" : "start-after", after.substr(root.size()));
       query.insert(query.end(), next.begin(), next.end());
       ASSIGN_OR_RETURN(const std::string xml,
                        client_.ReadListing(root.substr(0, root.size() - 1), std::move(query)));
-      ASSIGN_OR_RETURN(ListingPage page, ParsePageWithFolders(xml, versions));
+      ASSIGN_OR_RETURN(ListingPage page,
+                       query_.delimiter.empty()
+                           ? s3::importer::ParseListingPage(xml, versions, /*merge_by_time=*/false)
+                           : ParsePageWithFolders(xml, versions));
       std::vector<v1::ObjectInfo> objects;
       for (const ListedEntry& listed : page.entries) {
         if (left_ == 0 || !Advance(root + listed.key, listed)) continue;
@@ -580,7 +698,7 @@ class JoinedListing {
  private:
   // Empty if there is none. Unlike in S3, the delimiter may be in the bucket's name.
   std::string FolderOf(const std::string& key) const {
-    const std::string& delimiter = options_.delimiter;
+    const std::string& delimiter = query_.delimiter;
     const size_t found = delimiter.empty() ? key.npos : key.find(delimiter, prefix_.size());
     return found == key.npos ? "" : key.substr(0, found + delimiter.size());
   }
@@ -597,6 +715,7 @@ class JoinedListing {
       object.set_size_bytes(listed.entry.size_bytes);
       object.set_modified_unix_ms(static_cast<uint64_t>(listed.entry.modified_unix_ms));
       s3::SetVersionId(listed.entry.version_id, object);
+      SetEtag(listed.entry.etag, object);
       object.set_is_delete_marker(listed.entry.is_marker);
       // A version becomes noncurrent when its successor is created.
       if (key == last_.key()) object.set_noncurrent_unix_ms(last_.modified_unix_ms());
@@ -605,73 +724,48 @@ class JoinedListing {
     return true;
   }
 
-  const CliOptions& options_;
-  EndpointClient& client_;
-  const std::string& prefix_;
-  const VisitPage& visit_;
-  uint64_t left_;
+  const ListQuery& query_;
+  EndpointObjects& client_;
+  const std::string& prefix_ = query_.prefix;
+  const VisitPage visit_;
+  uint64_t left_ = query_.limit;
   v1::ObjectInfo last_;
 };
 
-// Lists the keys BUCKET/KEY that start with `prefix` as a cluster does, with the command's
-// --start-after, --delimiter, --limit and --versions. If the prefix spans buckets, one that the caller
-// may not list is reported, sets command.failed and is skipped.
-absl::Status ListAtEndpoint(Command& command, EndpointClient& client, const std::string& prefix,
-                            const VisitPage& visit) {
+absl::StatusOr<std::vector<std::string>> EndpointObjects::Buckets() {
+  ASSIGN_OR_RETURN(const std::string xml, ReadListing("", {}));
+  pugi::xml_document document;
+  ASSIGN_OR_RETURN(const pugi::xml_node all,
+                   s3::ParseRoot(document, xml, "ListAllMyBucketsResult"));
+  std::vector<std::string> names;
+  for (const pugi::xml_node bucket : all.child("Buckets"))
+    names.push_back(s3::TextOf(bucket, "Name"));
+  return names;
+}
+
+absl::Status EndpointObjects::List(const ListQuery& query, VisitPage visit) {
+  const std::string& prefix = query.prefix;
   if (IsReservedKey(prefix)) return InvalidArgument("system objects need --cluster");
-  JoinedListing listing(command.options, client, prefix, visit);
+  JoinedListing listing(query, *this, visit);
   if (const size_t slash = prefix.find('/'); slash != prefix.npos) {
     return slash == 0 ? InvalidArgument("at an endpoint, a prefix starts with a bucket's name")
                       : listing.AddBucket(prefix.substr(0, slash + 1));
   }
-  ASSIGN_OR_RETURN(const std::string xml, client.ReadListing("", {}));
-  pugi::xml_document document;
-  ASSIGN_OR_RETURN(const pugi::xml_node all,
-                   s3::ParseRoot(document, xml, "ListAllMyBucketsResult"));
+  ASSIGN_OR_RETURN(const std::vector<std::string> buckets, Buckets());
   std::set<std::string> roots;  // "a-b/" sorts before "a/"
-  for (const pugi::xml_node bucket : all.child("Buckets"))
-    roots.insert(s3::TextOf(bucket, "Name") + "/");
+  for (const std::string& bucket : buckets) roots.insert(bucket + "/");
   for (const std::string& root : roots) {
     if (!absl::StartsWith(root, prefix)) continue;
     const absl::Status status = listing.AddBucket(root);
     const std::string code = s3::importer::ErrorCodeOf(status);
     if (code == "AccessDenied") {
-      Complain(ErrorText(absl::StrCat(command.options.verb, " ", root), status));
-      command.failed = true;
+      Complain(ErrorText(absl::StrCat(options_.verb, " ", root), status));
+      command_.failed = true;
     } else if (code != "NoSuchBucket") {
       RETURN_IF_ERROR(status);
     }
   }
   return absl::OkStatus();
-}
-
-// Removes the fields that S3 does not expose. Its listings also lack the metadata.
-std::string ExposedJson(const std::string& text, bool listed = false) {
-  admin::Json json = admin::Json::parse(text, nullptr, /*allow_exceptions=*/false);
-  for (const char* field : {"generation", "source_generation", "crc32c", "inline", "chunk_count",
-                            "wanted_replicas", "least_replicas"}) {
-    json.erase(field);
-  }
-  if (listed) json.erase("metadata");
-  return admin::JsonText(json);
-}
-
-std::string ExposedText(const v1::ObjectInfo& object) {
-  const std::string all = ObjectText(object);
-  std::string text;
-  for (const absl::string_view row : absl::StrSplit(all, '\n', absl::SkipEmpty())) {
-    const absl::string_view name = row.substr(0, row.find(' '));
-    if (name != "generation" && name != "crc32c" && name != "stored")
-      absl::StrAppend(&text, row, "\n");
-  }
-  return text;
-}
-
-// A dash stands for the generation, so that the columns keep their numbers.
-std::string ExposedLine(const v1::ObjectInfo& object, const std::string& name) {
-  std::string line = ObjectLine(object, name);
-  if (!object.is_folder()) line.replace(line.find("  0  "), 3, "  -");
-  return line;
 }
 
 absl::Status CheckEndpointFlags(const CliOptions& options) {
@@ -688,141 +782,11 @@ absl::Status CheckEndpointFlags(const CliOptions& options) {
   return absl::OkStatus();
 }
 
-// Runs one transfer with a progress bar. `done` starts the note about it; empty: none.
-absl::Status ShowTransfer(Command& command, const std::string& key, bool with_bar,
-                          const std::string& done,
-                          absl::FunctionRef<absl::StatusOr<std::string>(Progress*)> transfer) {
-  Progress progress;
-  const SteadyTime begin = RealClock().SteadyNow();
-  std::string json;
-  {
-    const ProgressBar bar(with_bar && command.notes_wanted(), key, progress);
-    ASSIGN_OR_RETURN(json, transfer(&progress));
-  }
-  if (command.notes_wanted() && !done.empty())
-    Note(absl::StrCat(done, ": ", RateText(progress.bytes_done, RealClock().SteadyNow() - begin)));
-  return PrintEither(command, json, "");
-}
-
-absl::Status PutAtEndpoint(Command& command, EndpointClient& client) {
-  const CliOptions& options = command.options;
-  const auto put = [&](const std::string& key, Source& source,
-                       Progress* progress) -> absl::StatusOr<std::string> {
-    const SteadyTime begin = RealClock().SteadyNow();
-    ASSIGN_OR_RETURN(const PutResult result, client.Put(key, source, *progress));
-    return ExposedJson(PutJson(key, result, RealClock().SteadyNow() - begin));
-  };
-  if (options.recursive) return PutFolder(command, put);
-  ASSIGN_OR_RETURN(const std::unique_ptr<Source> source,
-                   options.file == "-" ? MakeDescriptorSource(STDIN_FILENO, "standard input")
-                                       : OpenFileSource(options.file));
-  return ShowTransfer(command, options.key, true, "stored " + PrintableKey(options.key),
-                      [&](Progress* progress) { return put(options.key, *source, progress); });
-}
-
-absl::Status GetAtEndpoint(Command& command, EndpointClient& client) {
-  const CliOptions& options = command.options;
-  const auto get = [&](const std::string& key, const std::string& file, Sink& sink,
-                       Progress* progress) -> absl::StatusOr<std::string> {
-    const SteadyTime begin = RealClock().SteadyNow();
-    ASSIGN_OR_RETURN(const GetResult result, client.Get(key, sink, *progress));
-    return ExposedJson(GetJson(result, file, RealClock().SteadyNow() - begin));
-  };
-  const auto list = [&](const std::string& prefix, const VisitObject& visit) {
-    return ListAtEndpoint(command, client, prefix, [&](const auto& page) -> absl::Status {
-      for (const v1::ObjectInfo& object : page) RETURN_IF_ERROR(visit(object));
-      return absl::OkStatus();
-    });
-  };
-  if (options.recursive) return GetFolder(command, list, get);
-  std::unique_ptr<Sink> sink;
-  std::string done;
-  if (options.file == "-") {
-    sink = MakeDescriptorSink(STDOUT_FILENO, "standard output");
-  } else {
-    ASSIGN_OR_RETURN(sink, CreateFileSink(options.file));
-    done = absl::StrCat("read ", PrintableKey(options.key), " into ", options.file);
-  }
-  const bool to_terminal = options.file == "-" && ::isatty(STDOUT_FILENO) != 0;
-  return ShowTransfer(command, options.key, !to_terminal, done, [&](Progress* progress) {
-    return get(options.key, options.file, *sink, progress);
-  });
-}
-
-absl::Status CpAtEndpoint(Command& command, EndpointClient& client) {
-  const std::string& from = command.options.key;
-  const std::string& to = command.options.target_key;
-  if (from == to) return InvalidArgument("an object cannot be copied onto itself");
-  const auto copy = [&](Progress* progress) -> absl::StatusOr<std::string> {
-    const SteadyTime begin = RealClock().SteadyNow();
-    CopyResult result;
-    ASSIGN_OR_RETURN(result.put, client.Copy(from, to, *progress));
-    progress->bytes_done = result.put.size_bytes;
-    return ExposedJson(CopyJson(from, to, result, RealClock().SteadyNow() - begin));
-  };
-  return ShowTransfer(command, to, true, "copied to " + PrintableKey(to), copy);
-}
-
-absl::Status LsAtEndpoint(Command& command, EndpointClient& client) {
-  const CliOptions& options = command.options;
-  const auto shown = ::isatty(STDOUT_FILENO) != 0 ? ShellWord : PrintableKey;
-  const auto line = [&](const v1::ObjectInfo& object) {
-    if (options.null) return object.key() + '\0';
-    if (options.json) return ExposedJson(ObjectJson(object), /*listed=*/true) + "\n";
-    if (options.versions) return VersionLine(object);
-    const std::string name = shown(object.key());
-    return options.long_form ? ExposedLine(object, name) : name + "\n";
-  };
-  return ListAtEndpoint(command, client, options.prefix, [&](const auto& page) {
-    std::string text;
-    for (const v1::ObjectInfo& object : page) text += line(object);
-    return options.null ? PrintBytes(text) : Print(text);
-  });
-}
-
-absl::Status RmAtEndpoint(Command& command, EndpointClient& client) {
-  constexpr size_t kRemovalsInFlight = 8;
-  const std::vector<std::string>& keys = command.options.keys;
-  std::deque<std::future<absl::StatusOr<std::optional<uint64_t>>>> in_flight;
-  for (auto oldest = keys.begin(), next = oldest; oldest != keys.end(); ++oldest) {
-    // A key that is named twice waits for its first removal.
-    for (; next != keys.end() && in_flight.size() < kRemovalsInFlight &&
-           std::find(oldest, next, *next) == next && !command.cancel.cancelled();
-         ++next) {
-      in_flight.push_back(std::async(std::launch::async | std::launch::deferred,
-                                     [&client, next] { return client.Remove(*next); }));
-    }
-    if (in_flight.empty()) return absl::CancelledError("interrupted");
-    const std::string& key = *oldest;
-    const absl::StatusOr<std::optional<uint64_t>> marker = in_flight.front().get();
-    in_flight.pop_front();
-    if (command.options.json) {
-      RETURN_IF_ERROR(Print(ExposedJson(RemovedJson(key, 0, marker.status())) + "\n"));
-    } else if (!marker.ok()) {
-      Complain(ErrorText("rm " + PrintableKey(key), marker.status()));
-    } else if (marker->has_value() && command.notes_wanted()) {
-      Note(absl::StrCat(PrintableKey(key), ": added the delete marker ", VersionIdText(**marker),
-                        "; 'ballast ls --versions' shows what is kept"));
-    }
-    command.failed |= !marker.ok();
-  }
-  return absl::OkStatus();
-}
-
 }  // namespace
 
-absl::Status RunAtEndpoint(Command& command, CliOptions& options, const VerbCode& direct) {
-  RemoveS3Schemes(options);
-  if (options.verb == "replicas") return direct(command);
-  RETURN_IF_ERROR(CheckEndpointFlags(options));
-  EndpointClient client(command);
-  if (options.verb == "put") return PutAtEndpoint(command, client);
-  if (options.verb == "get") return GetAtEndpoint(command, client);
-  if (options.verb == "cp") return CpAtEndpoint(command, client);
-  if (options.verb == "ls") return LsAtEndpoint(command, client);
-  if (options.verb == "rm") return RmAtEndpoint(command, client);
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, client.Stat(options.key));
-  return PrintEither(command, ExposedJson(ObjectJson(object)), ExposedText(object));
+absl::StatusOr<std::shared_ptr<ObjectPath>> MakeEndpointObjects(Command& command) {
+  if (command.options.verb != "replicas") RETURN_IF_ERROR(CheckEndpointFlags(command.options));
+  return std::make_shared<EndpointObjects>(command);
 }
 
 }  // namespace ballast::client

@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "catalog/protocol/version_ids.h"
 #include "client/health/findings.h"
 #include "client/object/replica_counts.h"
@@ -22,40 +23,26 @@
 #include "common/types/objects/encryption_names.h"
 #include "common/types/objects/key.h"
 #include "programs/ballast/command.h"
-#include "programs/ballast/objects/folder_transfer.h"
-#include "programs/ballast/objects/listing.h"
+#include "programs/ballast/objects/folder_verbs.h"
 #include "programs/ballast/objects/object_path.h"
 #include "programs/ballast/objects/s3_names.h"
+#include "programs/ballast/objects/transfer.h"
 #include "programs/ballast/output/json_output.h"
 #include "programs/ballast/output/progress_bar.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/verbs.h"
 
-// put, get, cp, replicas, ls, stat, rm.
+// put, get, cat, cp, mv, sync, replicas, ls, stat, rm.
 
 namespace ballast::client {
 namespace {
 
 constexpr char kNoBucketHelp[] = "Allow a key outside all buckets, which S3 clients do not see";
 
-// What a person is told of bytes that were stored as `key`.
-void NoteStored(const Command& command, absl::string_view verb, const std::string& key,
-                const PutResult& result, absl::Duration took) {
-  if (result.least_replicas < result.wanted_replicas) {
-    Note(absl::StrCat("warning: ", PrintableKey(key), ": some chunks have ", result.least_replicas,
-                      " of ", result.wanted_replicas,
-                      " wanted copies; 'ballast disk list' shows why"));
-  }
-  if (command.notes_wanted()) {
-    Note(absl::StrCat(verb, " ", PrintableKey(key), ": ", RateText(result.size_bytes, took),
-                      ", generation ", result.generation));
-  }
-}
-
-// What put, get and cp have in common: the time and a progress bar, which is gone when `run` has ended.
+// What put and get have in common: the time and a progress bar, which is gone when `run` has ended.
 template <typename Options, typename Run>
-auto Transfer(Command& command, const std::string& key, bool with_bar, Options& options,
-              absl::Duration* took, Run run) {
+auto Timed(Command& command, const std::string& key, bool with_bar, Options& options,
+           absl::Duration* took, Run run) {
   Progress progress;
   options.progress = &progress;
   const SteadyTime begin = RealClock().SteadyNow();
@@ -67,24 +54,29 @@ auto Transfer(Command& command, const std::string& key, bool with_bar, Options& 
 
 absl::Status RunPut(Command& command) {
   const CliOptions& options = command.options;
-  RETURN_IF_ERROR(CheckInsideBucket(command, options.recursive ? options.key + "/" : options.key));
-  if (options.recursive) return PutFolder(command);
+  if (options.recursive) return RunTransfer(command);
+  RETURN_IF_ERROR(CheckInsideBucket(command, options.key));
   ASSIGN_OR_RETURN(const std::unique_ptr<Source> source,
                    options.file == "-" ? MakeDescriptorSource(STDIN_FILENO, "standard input")
                                        : OpenFileSource(options.file));
   PutOptions put = PutOptionsOf(command);
   absl::Duration took;
-  ASSIGN_OR_RETURN(const PutResult result, Transfer(command, options.key, true, put, &took, [&] {
+  ASSIGN_OR_RETURN(const PutResult result, Timed(command, options.key, true, put, &took, [&] {
                      return command.objects->Put(options.key, *source, put);
                    }));
-  NoteStored(command, "stored", options.key, result, took);
-  return PrintEither(command, PutJson(options.key, result, took), "");
+  NoteMissingCopies(options.key, result);
+  if (command.notes_wanted()) {
+    Note(absl::StrCat(
+        "stored ", PrintableKey(options.key), ": ", RateText(result.size_bytes, took),
+        result.generation == 0 ? "" : absl::StrCat(", generation ", result.generation)));
+  }
+  return PrintEither(command, Exposed(command, PutJson(options.key, result, took)), "");
 }
 
 absl::Status RunGet(Command& command) {
   const CliOptions& options = command.options;
   if (options.recursive) {
-    return GetFolder(command);
+    return RunTransfer(command);
   }
   std::unique_ptr<Sink> sink;
   if (options.file == "-") {
@@ -97,29 +89,24 @@ absl::Status RunGet(Command& command) {
   const bool to_terminal = options.file == "-" && ::isatty(STDOUT_FILENO) != 0;
   absl::Duration took;
   ASSIGN_OR_RETURN(const GetResult result,
-                   Transfer(command, options.key, !to_terminal, get, &took,
-                            [&] { return command.objects->Get(options.key, *sink, get); }));
+                   Timed(command, options.key, !to_terminal, get, &took,
+                         [&] { return command.objects->Get(options.key, *sink, get); }));
   if (command.notes_wanted() && options.file != "-") {
     Note(absl::StrCat("read ", PrintableKey(options.key), " into ", options.file, ": ",
                       RateText(result.delivered_bytes, took)));
   }
-  return PrintEither(command, GetJson(result, options.file, took), "");
+  return PrintEither(command, Exposed(command, GetJson(result, options.file, took)), "");
 }
 
-absl::Status RunCp(Command& command) {
-  const CliOptions& options = command.options;
-  RETURN_IF_ERROR(CheckInsideBucket(command, options.target_key));
-  CopyOptions copy;
-  copy.replicas = options.replicas;
-  copy.if_generation_match = options.if_generation_match;
-  copy.cancel = &command.cancel;
-  absl::Duration took;
-  ASSIGN_OR_RETURN(const CopyResult result,
-                   Transfer(command, options.target_key, true, copy, &took, [&] {
-                     return command.objects->Copy(options.key, options.target_key, copy);
-                   }));
-  NoteStored(command, "copied to", options.target_key, result.put, took);
-  return PrintEither(command, CopyJson(options.key, options.target_key, result, took), "");
+absl::Status RunCat(Command& command) {
+  const std::unique_ptr<Sink> sink = MakeDescriptorSink(STDOUT_FILENO, "standard output");
+  for (const std::string& key : command.options.keys) {
+    const absl::Status status = command.objects->Get(key, *sink, GetOptionsOf(command)).status();
+    if (IsReaderGone(status) || absl::IsCancelled(status)) return status;
+    if (!status.ok()) Complain(ErrorText("cat " + PrintableKey(key), status));
+    command.failed |= !status.ok();
+  }
+  return absl::OkStatus();
 }
 
 absl::Status RunReplicas(Command& command) {
@@ -148,17 +135,34 @@ std::string LayoutOfChunk(const v1::ChunkInfo& chunk) {
   return chunk.assemblers().empty() ? kReplicasLayout : kBundleLayout;
 }
 
+// Without the rows that S3 does not expose.
+std::string ExposedText(const v1::ObjectInfo& object) {
+  const std::string all = ObjectText(object);
+  std::string text;
+  for (const absl::string_view row : absl::StrSplit(all, '\n', absl::SkipEmpty())) {
+    const absl::string_view name = row.substr(0, row.find(' '));
+    if (name != "generation" && name != "crc32c" && name != "stored")
+      absl::StrAppend(&text, row, "\n");
+  }
+  return text;
+}
+
 absl::Status RunStat(Command& command) {
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object,
-                   Versions(*command.client, &command.cancel)
-                       .Stat(command.options.key, command.options.version_id, command.as_of));
+  if (command.client == nullptr) {
+    ASSIGN_OR_RETURN(const v1::ObjectInfo object, command.objects->Stat(command.options.key));
+    return PrintEither(command, Exposed(command, ObjectJson(object)), ExposedText(object));
+  }
+  const auto [key, as_of] = StoredKeyOf(command, command.options.key);
+  ASSIGN_OR_RETURN(
+      const v1::ObjectInfo object,
+      Versions(*command.client, &command.cancel).Stat(key, command.options.version_id, as_of));
   // Without its chunks, the rest is still shown.
   std::set<std::string> layouts;
   uint64_t offset = 0;
   uint64_t saved_bytes = 0;
   while (object.chunk_count() > 0 && offset < object.size_bytes()) {
     const auto located = command.client->metadata().GetStoredLayout(
-        command.options.key, command.options.version_id, command.control(), offset, command.as_of);
+        key, command.options.version_id, command.control(), offset, as_of);
     if (!located.ok() || located->object().generation() != object.generation() ||
         located->chunks().empty()) {
       saved_bytes = 0;
@@ -171,41 +175,19 @@ absl::Status RunStat(Command& command) {
     }
   }
   const uint64_t compressed_bytes = saved_bytes == 0 ? 0 : object.size_bytes() - saved_bytes;
-  const v1::ObjectInfo shown = command.objects->Shown(object);
+  const v1::ObjectInfo shown = AsPlaintext(object);
   return PrintEither(command, ObjectJson(shown, layouts, compressed_bytes),
                      ObjectText(shown, layouts, compressed_bytes));
 }
 
 // Says of each key what happened: a failure does not keep the others from being removed.
 absl::Status RunRm(Command& command) {
-  std::vector<Deletion> operations;
-  for (const std::string& key : command.options.keys) {
-    Deletion operation;
-    operation.version_id = command.options.version_id;
-    operation.bypass_governance = command.options.bypass_governance;
-    operation.key = key;
-    operation.if_generation_match = command.options.if_generation_match;
-    operation.no_grace = command.options.now;
-    operations.push_back(std::move(operation));
-  }
-  const auto results = Versions(*command.client, &command.cancel).DeleteAll(operations);
-  for (size_t i = 0; i < results.size(); ++i) {
-    const std::string& key = operations[i].key;
-    const absl::Status& status = results[i].status();
-    if (command.options.json) {
-      RETURN_IF_ERROR(
-          Print(RemovedJson(key, status.ok() ? results[i]->generation() : 0, status) + "\n"));
-    } else if (!status.ok()) {
-      Complain(ErrorText(absl::StrCat("rm ", PrintableKey(key)), status));
-    } else if (results[i]->delete_marker() && !operations[i].version_id.has_value() &&
-               command.notes_wanted()) {
-      Note(absl::StrCat(PrintableKey(key), ": added the delete marker ",
-                        VersionIdText(results[i]->version_id()),
-                        "; 'ballast ls --versions' shows what is kept"));
-    }
-    command.failed |= !status.ok();
-  }
-  return absl::OkStatus();
+  const CliOptions& options = command.options;
+  if (options.recursive) return RemoveFolders(command);
+  std::vector<Removal> removals;
+  for (const std::string& key : options.keys)
+    removals.push_back({key, options.version_text, options.if_generation_match});
+  return RemoveObjects(command, removals);
 }
 
 // --- flags -------------------------------------------------------------------------------------
@@ -218,35 +200,43 @@ struct Texts {
   FlagText offset;
   FlagText length;
   std::vector<std::string> metadata;
+  SelectionTexts selection;
 };
 
 constexpr char kGenerationHelp[] =
     "Require the object to have this generation; 0: require that it does not exist";
 
+constexpr char kJsonAndContent[] =
+    "--json cannot be used when the object is written to standard output";
+
 constexpr char kVersionHelp[] = "Version, as shown by 'ls --versions' (default: the current one)";
 
-absl::Status CheckShared(const Texts& raw, CliOptions* options) {
-  const bool replaces_ring = options->verb == "put" ? options->key == kKeyRingObject
-                                                    : options->target_key == kKeyRingObject;
-  if (replaces_ring || std::count(options->keys.begin(), options->keys.end(), kKeyRingObject) > 0) {
+absl::Status CheckChangeable(const std::string& key) {
+  if (key == kKeyRingObject) {
     return Misuse(absl::StrCat(
         kKeyRingObject, " holds the keys of all SSE-S3 objects and cannot be replaced or removed"));
   }
-  const auto is_kms_key = [](const std::string& key) {
-    return key.starts_with(".ballast/s3/kms_keys/");
-  };
-  if (is_kms_key(options->verb == "put" ? options->key : options->target_key) ||
-      std::any_of(options->keys.begin(), options->keys.end(), is_kms_key)) {
-    return Misuse("the record of a KMS key cannot be replaced or removed");
+  return absl::StartsWith(key, ".ballast/s3/kms_keys/")
+             ? Misuse("the record of a KMS key cannot be replaced or removed")
+             : absl::OkStatus();
+}
+
+absl::Status CheckShared(const Texts& raw, CliOptions* options) {
+  RETURN_IF_ERROR(ReadSelection(raw.selection, options->selection));
+  for (const std::string& entry : raw.metadata) {
+    const size_t equals = entry.find('=');
+    if (equals == std::string::npos || equals == 0) {
+      return Misuse(absl::StrCat("--meta: '", entry, "' is not NAME=VALUE"));
+    }
+    options->metadata.emplace_back(entry.substr(0, equals), entry.substr(equals + 1));
   }
   if (raw.version_id.has_value()) {
-    options->version_id = ParseVersionId(*raw.version_id);
-    if (s3::CanKeepVersionId(*raw.version_id)) {
-      options->version_id = s3::ReadVersionId(*raw.version_id);
-      options->kept_version_id = *raw.version_id;
-    }
+    const bool is_kept = s3::CanKeepVersionId(*raw.version_id);
+    options->version_id =
+        is_kept ? s3::ReadVersionId(*raw.version_id) : ParseVersionId(*raw.version_id);
     if (!options->version_id.has_value())
       return Misuse("--version-id: 16 hexadecimal digits, or null, or an imported id");
+    options->version_text = is_kept ? *raw.version_id : VersionIdText(*options->version_id);
     if (options->recursive || options->keys.size() > 1)
       return Misuse("--version-id requires exactly one key");
   }
@@ -311,8 +301,11 @@ absl::Status CheckGet(const Texts& raw, const std::set<std::string>& given, CliO
           absl::StrCat("'", options->key, "' does not end in a file name; specify a file, or -"));
     }
   }
-  if (options->file == "-" && options->json) {
-    return Misuse("--json cannot be used when the object is written to standard output");
+  if (options->file == "-" && options->json) return Misuse(kJsonAndContent);
+  if (options->recursive) {
+    options->direction = Direction::kDownload;
+    options->keys = {options->key};
+    options->target_key = options->file;
   }
   return absl::OkStatus();
 }
@@ -323,20 +316,18 @@ absl::Status CheckReplicas(const CliOptions& options) {
              : absl::OkStatus();
 }
 
-absl::Status CheckPut(const Texts& raw, const std::set<std::string>&, CliOptions* options) {
+absl::Status CheckPut(const Texts&, const std::set<std::string>&, CliOptions* options) {
   RETURN_IF_ERROR(CheckRecursive(*options));
-  if (!options->recursive) {
+  if (options->recursive) {
+    options->direction = Direction::kUpload;
+    options->keys = {options->file};
+    options->target_key = options->key;
+  } else {
     options->key = KeyInside(options->key, options->file == "-" ? "" : options->file);
     if (absl::EndsWith(options->key, "/"))
       return Misuse("KEY: name the object too, as in BUCKET/KEY");
   }
-  for (const std::string& entry : raw.metadata) {
-    const size_t equals = entry.find('=');
-    if (equals == std::string::npos || equals == 0) {
-      return Misuse(absl::StrCat("--meta: '", entry, "' is not NAME=VALUE"));
-    }
-    options->metadata.emplace_back(entry.substr(0, equals), entry.substr(equals + 1));
-  }
+  RETURN_IF_ERROR(CheckChangeable(options->key));
   RETURN_IF_ERROR(CheckReplicas(*options));
   const uint64_t chunk = options->chunk_bytes;
   if (chunk != 0 && (chunk % kBlockBytes != 0 || chunk > kChunkBytesMax)) {
@@ -345,14 +336,70 @@ absl::Status CheckPut(const Texts& raw, const std::set<std::string>&, CliOptions
   return absl::OkStatus();
 }
 
-absl::Status CheckCp(const Texts&, const std::set<std::string>&, CliOptions* options) {
+// Of an argument that stands for many objects.
+absl::Status CheckHasBucket(absl::string_view path) {
+  absl::ConsumePrefix(&path, kS3Scheme);
+  if (path.empty() || absl::StartsWith(path, "/"))
+    return Misuse("name a bucket, as in s3://BUCKET/");
+  return IsReservedKey(absl::StrCat(path, "/"))
+             ? Misuse("system objects can only be named one by one")
+             : absl::OkStatus();
+}
+
+// The form of cp in which both arguments are keys, without s3://.
+absl::Status CheckCopyOfKeys(CliOptions* options) {
+  if (options->verb != "cp" || options->recursive || options->keys.size() > 1 ||
+      options->target_key == "." || absl::StartsWith(options->target_key, "./")) {
+    return Misuse("write what is in the store as s3://BUCKET/KEY");
+  }
   options->target_key = KeyInside(options->target_key, options->key);
   if (absl::EndsWith(options->target_key, "/"))
     return Misuse("DST: name the object too, as in BUCKET/KEY");
   if (options->key == options->target_key) {
     return Misuse(absl::StrCat("'", options->key, "' cannot be copied onto itself"));
   }
-  return CheckReplicas(*options);
+  return CheckChangeable(options->target_key);
+}
+
+absl::Status CheckTransfer(const Texts&, const std::set<std::string>&, CliOptions* options) {
+  RETURN_IF_ERROR(CheckReplicas(*options));
+  std::vector<std::string>& sources = options->keys;
+  const bool syncs = options->verb == "sync";
+  if (sources.size() < 2 || (syncs && sources.size() > 2))
+    return Misuse(sources.size() < 2 ? "DST is missing" : "sync takes one SRC and one DST");
+  const std::string& target = options->target_key = sources.back();
+  sources.pop_back();
+  options->key = sources.front();
+  options->recursive |= syncs;
+  const auto is_url = [](const std::string& path) { return absl::StartsWith(path, kS3Scheme); };
+  const bool from_store = is_url(sources.front());
+  if (!from_store && !is_url(target)) return CheckCopyOfKeys(options);
+  if (target.empty() || std::ranges::contains(sources, "")) return Misuse("a name is empty");
+  if (std::ranges::count_if(sources, is_url) != (from_store ? std::ssize(sources) : 0))
+    return Misuse("each SRC must be in the store, or none");
+  for (const std::string& source : sources) {
+    if (from_store) RETURN_IF_ERROR(CheckHasBucket(source));
+  }
+  if (is_url(target)) RETURN_IF_ERROR(CheckHasBucket(target));
+  options->direction = !from_store      ? Direction::kUpload
+                       : is_url(target) ? Direction::kInside
+                                        : Direction::kDownload;
+  options->keeps_names = !syncs && (absl::EndsWith(target, "/") || sources.size() > 1);
+  const bool has_stream = target == "-" || std::ranges::contains(sources, "-");
+  if (has_stream && (options->verb != "cp" || options->recursive || sources.size() > 1))
+    return Misuse("- stands only for the one file of a cp");
+  if (target == "-" && (options->json || options->verbose)) return Misuse(kJsonAndContent);
+  if (options->direction != Direction::kUpload && !options->metadata.empty())
+    return Misuse("--meta applies only to uploads");
+  if (options->direction == Direction::kDownload &&
+      (options->replicas != 0 || options->if_generation_match.has_value())) {
+    return Misuse("--replicas and --if-generation-match do not apply to downloads");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckCat(const Texts&, const std::set<std::string>&, CliOptions* options) {
+  return options->json ? Misuse(kJsonAndContent) : absl::OkStatus();
 }
 
 absl::Status CheckReplicaCount(const Texts& raw, const std::set<std::string>&,
@@ -377,8 +424,21 @@ absl::Status CheckLs(const Texts&, const std::set<std::string>&, CliOptions* opt
              : absl::OkStatus();
 }
 
-absl::Status CheckRm(const Texts&, const std::set<std::string>&, CliOptions* options) {
-  return options->keys.size() > 1 && options->if_generation_match.has_value()
+absl::Status CheckRm(const Texts&, const std::set<std::string>& given, CliOptions* options) {
+  for (const std::string& key : options->keys) {
+    RETURN_IF_ERROR(options->recursive ? CheckHasBucket(key) : CheckChangeable(key));
+    const absl::string_view path = absl::StripSuffix(absl::StripPrefix(key, kS3Scheme), "/");
+    const bool is_bucket = !absl::StrContains(path, '/') && !IsSelective(given);
+    if (options->recursive && (is_bucket || options->versions) && !options->force &&
+        !options->dry_run) {
+      return Misuse(options->versions ? "removing all versions needs --force"
+                                      : "removing all objects of a bucket needs --force");
+    }
+  }
+  if (!options->recursive && (options->versions || IsSelective(given)))
+    return Misuse("--versions and the flags that select objects need -r");
+  return (options->keys.size() > 1 || options->recursive) &&
+                 options->if_generation_match.has_value()
              ? Misuse("--if-generation-match requires exactly one key")
              : absl::OkStatus();
 }
@@ -392,6 +452,7 @@ void AddObjectVerbs(Verbs& verbs) {
   // `check`, once what several of these verbs have was checked.
   const auto after_shared = [&options, texts](auto check) -> Verbs::Check {
     return [&options, texts, check](const std::set<std::string>& given) -> absl::Status {
+      options.parallel_given = given.contains("--parallel");
       RETURN_IF_ERROR(CheckShared(*texts, &options));
       return check(*texts, given, &options);
     };
@@ -437,20 +498,51 @@ void AddObjectVerbs(Verbs& verbs) {
       .Footer(
           "Examples: ballast get films/film.mkv - --offset 1GiB --length 64KiB | xxd\n          "
           "ballast get -r backup/photos photos");
-  verbs
-      .Add("cp", "Copy an object within the cluster, including its --meta metadata", RunCp,
-           after_shared(CheckCp))
-      .Positional("SRC", &options.key, "Source key")
-      .Positional("DST", &options.target_key,
-                  "Destination key; after a final /, the last part of SRC is added. An existing "
-                  "object is replaced")
-      .Bool("--no-bucket", &options.no_bucket, kNoBucketHelp)
-      .Uint("--replicas", &options.replicas, "Number of copies, 1 to 5; 0: the cluster default")
-      .String("--if-generation-match", &raw.if_generation_match,
-              "Require DST to have this generation; 0: require that it does not exist")
-      .Uint("--parallel", &options.parallel,
-            "Number of ranges and chunks to transfer concurrently, 1 to 16")
-      .Footer("The servers copy the data. Example: ballast cp films/film.mkv old/film.mkv");
+  verbs.Add("cat", "Write objects to standard output", RunCat, after_shared(CheckCat))
+      .Positionals("KEY", &options.keys, "Object keys")
+      .NoEnvironment()
+      .String("--version-id", &raw.version_id, kVersionHelp)
+      .Footer("Example: ballast cat s3://logs/app.log | grep error");
+  const auto add_transfer = [&](const std::string& name, const char* help) -> FlagSet& {
+    FlagSet& flags =
+        verbs.Add(name, help, RunTransfer, after_shared(CheckTransfer))
+            .Positionals("PATH", &options.keys,
+                         "SRC, then DST. Each is s3://BUCKET/KEY, or a local path")
+            .Bool("--no-bucket", &options.no_bucket, kNoBucketHelp)
+            .Uint("--replicas", &options.replicas,
+                  "Number of copies, 1 to 5; 0: the cluster default")
+            .Uint("--parallel", &options.parallel,
+                  "Number of large files, and of the parts of each, to transfer at once, 1 to 16; "
+                  "if given, also of small files (otherwise 64 of them, and 8 parts of an upload)");
+    if (name == "cp") {
+      flags.String("--if-generation-match", &raw.if_generation_match,
+                   "Require DST to have this generation; 0: require that it does not exist");
+    }
+    flags.NoEnvironment().Texts("--meta", &raw.metadata,
+                                "NAME=VALUE metadata of uploaded objects; may be repeated");
+    if (name != "sync")
+      flags.Bool("-r,--recursive", &options.recursive, "Take all files or objects below SRC");
+    AddSelectionFlags(flags, options.selection, name == "sync" ? nullptr : &raw.selection);
+    return AddReportFlags(flags, options);
+  };
+  add_transfer("cp", "Copy files and objects: into the store, out of it, or within it")
+      .Footer(
+          "A DST that ends with / gets the last part of each SRC. A SRC that ends with / stands "
+          "for its content.\n"
+          "Existing files and objects are replaced. - is standard input or output.\n"
+          "If a large file is interrupted, repeat the command to continue it.\n"
+          "Examples: ballast cp film.mkv s3://films/\n"
+          "          ballast cp -r s3://photos/2026 pictures --include '*.jpg'\n"
+          "          ballast cp films/film.mkv old/film.mkv     (without s3://, both are keys)");
+  add_transfer("mv", "Copy like cp, and then remove each source that is unchanged")
+      .Footer("Example: ballast mv -r s3://photos/new s3://photos/2026");
+  add_transfer("sync", "Copy the files or objects below SRC that DST lacks or has changed")
+      .Bool("--delete", &options.deletes,
+            "Afterwards remove what only DST has; never after an error")
+      .Alias("--remove")
+      .Bool("--checksum", &options.checksum, "Compare checksums, and ignore the times")
+      .Bool("--force", &options.force, "Let --delete empty DST if SRC is empty")
+      .Footer("Example: ballast sync /srv/photos s3://backup/photos --delete --exclude '*.tmp'");
   verbs
       .Add("replicas", "Set how many copies of an object or prefix this store keeps on its disks",
            RunReplicas, after_shared(CheckReplicaCount))
@@ -481,7 +573,7 @@ void AddObjectVerbs(Verbs& verbs) {
           "Each line is one object. Keys with control characters are shell-quoted, as in $'a\\nb'; "
           "on a terminal,\n"
           "keys with spaces are quoted too. With --json, each line is one JSON object.\n"
-          "Examples: ballast ls films/ --long\n"
+          "Examples: ballast ls s3://films/ --long\n"
           "          ballast ls -0 tmp/ | xargs -0 ballast rm --");
   verbs
       .Add(
@@ -491,8 +583,8 @@ void AddObjectVerbs(Verbs& verbs) {
       .String("--version-id", &raw.version_id, kVersionHelp)
       .Environment("")
       .Footer("Example: ballast stat films/film.mkv --json");
-  verbs.Add("rm", "Remove objects", RunRm, after_shared(CheckRm))
-      .Positionals("KEY", &options.keys, "Object keys")
+  FlagSet& rm = verbs.Add("rm", "Remove objects", RunRm, after_shared(CheckRm));
+  rm.Positionals("KEY", &options.keys, "Object keys; with -r, folders")
       .String("--if-generation-match", &raw.if_generation_match, kGenerationHelp)
       .NoEnvironment()
       .Bool("--now", &options.now,
@@ -500,9 +592,18 @@ void AddObjectVerbs(Verbs& verbs) {
       .String("--version-id", &raw.version_id, "Remove this version or delete marker")
       .Bool("--bypass-governance", &options.bypass_governance,
             "Remove a version that is under governance retention")
+      .Bool("-r,--recursive", &options.recursive, "Remove all objects below KEY/")
+      .Bool("--versions", &options.versions, "With -r: remove all their versions too")
+      .Bool("-f,--force", &options.force,
+            "Allow -r on a whole bucket, and --versions. A missing key is no error")
       .Footer(
-          "In a versioned bucket, rm without --version-id only adds a delete marker.\nExample: "
-          "ballast rm films/film.mkv notes/today");
+          "In a versioned bucket, rm without --version-id or --versions only adds a delete "
+          "marker.\n"
+          "Examples: ballast rm films/film.mkv notes/today\n"
+          "          ballast rm -r s3://logs/app --older-than 30d");
+  AddSelectionFlags(rm, options.selection, &raw.selection);
+  AddReportFlags(rm, options);
+  AddFolderVerbs(verbs);
 }
 
 }  // namespace ballast::client

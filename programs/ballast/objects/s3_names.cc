@@ -1,23 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballast/objects/s3_names.h"
 
+#include <unistd.h>
 #include <string>
 #include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "catalog/objects/ciphertext_entries.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/error.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
+#include "programs/ballast/objects/object_path.h"
+#include "programs/ballast/objects/trees.h"
 
 namespace ballast::client {
 namespace {
 
-constexpr absl::string_view kS3Scheme = "s3://";
-constexpr absl::string_view kObjectSubcommands[] = {"cp",       "get", "ls",  "put",
-                                                    "replicas", "rm",  "stat"};
+constexpr absl::string_view kObjectSubcommands[] = {"cat", "cp",   "du",      "find", "get",
+                                                    "ls",  "mv",   "presign", "put",  "replicas",
+                                                    "rm",  "stat", "sync"};
 
 absl::StatusOr<bool> HasKeyBelow(Command& command, absl::string_view prefix) {
   ListOptions list;
@@ -57,22 +62,24 @@ bool IsObjectSubcommand(absl::string_view name) {
   return absl::c_linear_search(kObjectSubcommands, name);
 }
 
-absl::Status ResolveS3Urls(Command& command, CliOptions& options) {
-  if (!IsObjectSubcommand(options.verb) || S3UrlsIn(options).empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const bool literal, HasKeyBelow(command, kS3Scheme));
-  if (literal) {
-    Note("warning: the store has keys that start with s3://, so that is taken as part of the key");
-    return absl::OkStatus();
-  }
-  RemoveS3Schemes(options);
-  return absl::OkStatus();
-}
-
 void RemoveS3Schemes(CliOptions& options) {
   for (std::string* name : S3UrlsIn(options)) {
     name->erase(0, kS3Scheme.size());
     if (!name->empty() && !absl::StrContains(*name, '/')) name->push_back('/');
   }
+}
+
+StoredKey StoredKeyOf(const Command& command, const std::string& key) {
+  const auto view = command.views.find(std::string(BucketOfKey(key)));
+  if (view == command.views.end()) return {key};
+  return {view->second.key + key.substr(view->first.size()), view->second.as_of};
+}
+
+v1::ObjectInfo AsPlaintext(v1::ObjectInfo stored) {
+  const uint32_t crc32c = s3::PlainCrc32cOf(stored).value_or(0);
+  stored.set_size_bytes(s3::PlainSizeOf(stored));
+  stored.set_crc32c(crc32c);
+  return stored;
 }
 
 std::string KeyInside(const std::string& target, absl::string_view source) {
@@ -84,8 +91,10 @@ std::string KeyInside(const std::string& target, absl::string_view source) {
 }
 
 absl::Status CheckInsideBucket(Command& command, absl::string_view key) {
-  if (command.options.no_bucket || IsReservedKey(key) || !IsUsedThroughS3(command))
+  if (command.client == nullptr || command.options.no_bucket || IsReservedKey(key) ||
+      !IsUsedThroughS3(command)) {
     return absl::OkStatus();
+  }
   const absl::string_view bucket = BucketOfKey(key);
   if (bucket.empty()) {
     if (!command.client->Stat(BucketRecordKey(key), &command.cancel).ok()) return absl::OkStatus();
@@ -103,6 +112,33 @@ absl::Status CheckInsideBucket(Command& command, absl::string_view key) {
   if (!command.options.quiet)
     Note(absl::StrCat("warning: ", problem, ", so S3 clients do not see this until it is created"));
   return absl::OkStatus();
+}
+
+absl::Status CheckBucketExists(Command& command, absl::string_view prefix) {
+  const std::string bucket(BucketOfKey(prefix));
+  if (command.client == nullptr || bucket.empty() || command.views.contains(bucket) ||
+      !IsUsedThroughS3(command) || !IsMissingBucket(command, bucket) ||
+      HasKeyBelow(command, bucket + "/").value_or(true)) {
+    return absl::OkStatus();
+  }
+  return absl::NotFoundError(absl::StrCat("there is no bucket ", ShellWord(bucket)));
+}
+
+absl::Status ExplainMissing(Command& command, const std::string& key, const absl::Status& status) {
+  const CliOptions& options = command.options;
+  if (options.json || options.version_id.has_value() || options.recursive) return status;
+  if (options.verb == "cp" && options.direction == Direction::kInside && !status.ok() &&
+      ::access(key.c_str(), F_OK) == 0) {
+    return absl::NotFoundError("no such object; to upload the file, write DST as s3://BUCKET/KEY");
+  }
+  if (ReasonOf(status) != v1::REASON_OBJECT_NOT_FOUND) return status;
+  bool is_folder = false;
+  const auto note = [&is_folder](const std::vector<v1::ObjectInfo>& page) {
+    is_folder |= !page.empty();
+    return absl::OkStatus();
+  };
+  command.objects->List({.prefix = WithSlash(key), .limit = 1}, note).IgnoreError();
+  return is_folder ? absl::NotFoundError("no such object; for all in this folder, use -r") : status;
 }
 
 }  // namespace ballast::client

@@ -123,6 +123,13 @@ std::string RemovedJson(const std::string& key, uint64_t generation, const absl:
   return Dump({{"key", key}, {"removed", true}, {"generation", generation}});
 }
 
+std::string ActionJson(const char* action, const std::string& source, const std::string& target,
+                       bool dry_run) {
+  Json json = {{"action", action}, {"source", source}, {"dry_run", dry_run}};
+  if (!target.empty()) json["target"] = target;
+  return Dump(json);
+}
+
 std::string ErrorJson(const absl::Status& status) { return Dump({{"error", Error(status)}}); }
 
 }  // namespace ballast::client

@@ -29,6 +29,9 @@ std::string PrefixReplicasJson(const std::string& prefix, uint32_t wanted_replic
 std::string GetJson(const GetResult& result, const std::string& file, absl::Duration took);
 // `status` OK: removed.
 std::string RemovedJson(const std::string& key, uint64_t generation, const absl::Status& status);
+// `target` is empty for a removal.
+std::string ActionJson(const char* action, const std::string& source, const std::string& target,
+                       bool dry_run);
 // For standard error: {"error": {"code", "reason", "text"}}.
 std::string ErrorJson(const absl::Status& status);
 

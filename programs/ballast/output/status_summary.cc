@@ -230,6 +230,19 @@ std::string ActivityLine(const api::GetStatusResponse& status) {
   return parts.empty() ? "" : absl::StrCat("activity  ", absl::StrJoin(parts, "; "), "\n");
 }
 
+// Empty while all machines that respond have one release.
+std::string ReleaseLines(const api::GetStatusResponse& status) {
+  std::map<std::string, std::vector<std::string>> machines;
+  for (const auto& one : status.releases()) machines[one.release()].push_back(one.machine());
+  if (machines.size() - machines.count("") < 2) return "";
+  std::string text;
+  for (const auto& [release, names] : machines) {
+    absl::StrAppend(&text, "release   ", release.empty() ? "not known" : release, " on ",
+                    absl::StrJoin(names, ", "), "\n");
+  }
+  return text;
+}
+
 std::string ReplicationSummaryLines(const api::ReplicationStatus& replication) {
   std::string text;
   if (const int sources = replication.sources_size(); sources > 0) {
@@ -258,7 +271,7 @@ std::string StatusSummaryText(const api::GetStatusResponse& status) {
           status, std::max({redundancy.objects_below_wanted(), redundancy.objects_unavailable(),
                             redundancy.objects_on_one_machine()})),
       "usable    ", capacity.has_usable_bytes() ? UsableText(status) : "not known now", "\n",
-      ReplicationSummaryLines(status.replication()), ActivityLine(status),
+      ReplicationSummaryLines(status.replication()), ReleaseLines(status), ActivityLine(status),
       lacks_groups ? "problem   no master has joined yet; run: ballast group join 1 HOST:PORT\n"
                    : "",
       MostUrgentFindingLines(findings));
@@ -412,8 +425,8 @@ std::string DrainsText(const std::vector<v1::DrainState>& drains) {
 
 std::string StatusDetailsText(const api::GetStatusResponse& status) {
   const ClusterStatus cluster = admin::StatusOf(status);
-  std::string text =
-      RedundancyText(status) + StatusText(cluster) + MasterGroupsText(status.master_groups());
+  std::string text = RedundancyText(status) + StatusText(cluster) + ReleaseLines(status) +
+                     MasterGroupsText(status.master_groups());
   for (api::GroupMaintenance group : status.maintenance()) {
     if (status.maintenance_size() > 1) {
       absl::StrAppend(&text, "maintenance of group ", group.group(), ":\n");

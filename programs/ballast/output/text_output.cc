@@ -209,8 +209,10 @@ std::string ObjectLine(const v1::ObjectInfo& object, const std::string& name) {
   if (object.is_folder()) {
     return absl::StrFormat("%10s  %8s  %23s  %s\n", "folder", "", "", name);
   }
-  return absl::StrFormat("%10s  %8d  %s  %s\n", FormatBytes(object.size_bytes()),
-                         object.generation(), TimeText(object.modified_unix_ms()), name);
+  // An endpoint shows no generation.
+  const std::string generation = object.generation() == 0 ? "-" : absl::StrCat(object.generation());
+  return absl::StrFormat("%10s  %8s  %s  %s\n", FormatBytes(object.size_bytes()), generation,
+                         TimeText(object.modified_unix_ms()), name);
 }
 
 std::string VersionLine(const v1::ObjectInfo& entry) {

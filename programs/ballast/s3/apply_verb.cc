@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballast/s3/apply_verb.h"
 
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "catalog/keys/key_files.h"
+#include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/security/crypto.h"
+#include "importer/apply/export.h"
 #include "importer/apply/provision.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/s3/endpoint_buckets.h"
@@ -18,13 +23,20 @@
 namespace ballast::apply {
 namespace {
 
+constexpr int kDriftExitCode = 3;
+constexpr size_t kGeneratedSecretBytes = 30;
+
+using Secrets = std::map<std::string, std::string>;  // by access key
+
 struct ApplyFlags {
   std::string file;
   bool dry_run = false;
+  bool checks = false;
   client::FlagText key_file;
 };
 
-absl::Status PrintReport(const client::Command& command, const Report& report, bool dry_run) {
+absl::Status PrintReport(const client::Command& command, const Report& report, bool dry_run,
+                         const Secrets& generated) {
   for (const std::string& warning : report.warnings) client::Note("warning: " + warning);
   nlohmann::ordered_json json = {{"dry_run", dry_run},
                                  {"changes", nlohmann::ordered_json::array()},
@@ -40,6 +52,9 @@ absl::Status PrintReport(const client::Command& command, const Report& report, b
                     PrintableKey(change.name), change.settings.empty() ? "" : ": ",
                     absl::StrJoin(change.settings, ", "), "\n");
   }
+  if (!generated.empty()) json["generated_secrets"] = generated;
+  for (const auto& [id, secret] : generated)
+    absl::StrAppend(&text, "secret of ", PrintableKey(id), ": ", secret, "  (shown this once)\n");
   absl::StrAppend(&text, dry_run ? "dry run, nothing was changed: " : "", Summary(report), "\n");
   return client::PrintEither(command, json.dump(), text);
 }
@@ -77,9 +92,35 @@ absl::StatusOr<std::string> SecretKeyOfRing(client::Command& command) {
   return ring.has_master_key() ? key : "";
 }
 
+AdminCall AdminOf(client::Command& command) {
+  return [&command](const admin::Message& request, admin::Message& response) {
+    return command.CallInto(request, response);
+  };
+}
+
+// For the access keys that are new, and whose optional secret is not set.
+absl::StatusOr<Secrets> GenerateSecrets(client::Command& command, Document& document) {
+  Secrets generated;
+  const auto fill = [&](const char* kind, const std::string& id, auto& entry) -> absl::Status {
+    if (!document.unset_secrets.contains({kind, id})) return absl::OkStatus();
+    api::GetKeyRequest request;
+    request.set_id(id);
+    absl::Status found = command.Call<api::AccessKey>(request).status();
+    if (!absl::IsNotFound(found)) return found;
+    entry.set_secret(generated[id] =
+                         absl::WebSafeBase64Escape(security::RandomBytes(kGeneratedSecretBytes)));
+    return absl::OkStatus();
+  };
+  for (auto& user : *document.identities.mutable_users())
+    RETURN_IF_ERROR(fill("user", user.name(), user));
+  for (auto& key : *document.identities.mutable_keys()) RETURN_IF_ERROR(fill("key", key.id(), key));
+  return generated;
+}
+
 absl::Status ApplyFile(client::Command& command, const ApplyFlags& flags) {
-  ASSIGN_OR_RETURN(const auto document,
-                   ReadDocument(flags.file == "-" ? "/dev/stdin" : flags.file));
+  ASSIGN_OR_RETURN(const auto read, ReadDocument(flags.file == "-" ? "/dev/stdin" : flags.file));
+  Document document = *read;
+  ASSIGN_OR_RETURN(const Secrets generated, GenerateSecrets(command, document));
   ASSIGN_OR_RETURN(const std::string secret_key, SecretKeyOfRing(command));
   std::unique_ptr<BucketApi> buckets;
   if (command.endpoint != nullptr) {
@@ -89,11 +130,28 @@ absl::Status ApplyFile(client::Command& command, const ApplyFlags& flags) {
   } else {
     buckets = std::make_unique<KeylessBuckets>(command);
   }
-  const AdminCall admin = [&](const admin::Message& request, admin::Message& response) {
-    return command.CallInto(request, response);
-  };
-  ASSIGN_OR_RETURN(const Report report, Apply(*document, *buckets, admin, flags.dry_run));
-  return PrintReport(command, report, flags.dry_run);
+  const bool dry_run = flags.dry_run || flags.checks;
+  const absl::StatusOr<Report> report = Apply(document, *buckets, AdminOf(command), dry_run);
+  if (!report.ok() && !dry_run && !absl::IsInvalidArgument(report.status())) {
+    // A repeated command would find these keys, and show nothing.
+    for (const auto& [id, secret] : generated)
+      client::Note(absl::StrCat("if the key ", id, " was created, its secret is ", secret));
+  }
+  RETURN_IF_ERROR(report.status());
+  if (flags.checks && !report->changes.empty()) command.exit_code = kDriftExitCode;
+  return PrintReport(command, *report, dry_run, dry_run ? Secrets() : generated);
+}
+
+absl::Status RunExport(client::Command& command) {
+  const std::unique_ptr<BucketApi> buckets = command.endpoint != nullptr
+                                                 ? MakeEndpointBuckets(command)
+                                                 : MakeLocalBuckets(*command.client, "");
+  ASSIGN_OR_RETURN(const Exported exported, Export(*buckets, AdminOf(command)));
+  for (const std::string& one : exported.left_out) client::Note("not exported: " + one);
+  const std::string text =
+      command.options.json ? admin::JsonText(exported.file) + "\n" : YamlOf(exported);
+  if (text.size() > MiB(1)) client::Note("'ballast apply' reads at most 1 MiB; split this file");
+  return client::PrintBytes(text);
 }
 
 absl::Status RunApply(client::Command& command, const ApplyFlags& flags) {
@@ -116,12 +174,19 @@ void AddApplyVerb(client::Verbs& verbs) {
                                          : absl::OkStatus();
           })
       .Positional("FILE", &flags->file, "YAML or JSON; - is standard input")
-      .Bool("--dry-run", &flags->dry_run, "Check the file and show the changes, but make none")
+      .Bool("-n,--dry-run", &flags->dry_run, "Check the file and show the changes, but make none")
+      .Bool("--check", &flags->checks,
+            "The same, and exit with 3 if the store differs from the file")
+      .Environment("")
       .String("--encryption-key-file", &flags->key_file,
               "The servers' key file, in a cluster without ballastd; not used with --endpoint")
       .Footer(
           "It deletes nothing, and can be repeated.\n\nExample: ballast apply store.yaml "
           "--dry-run");
+  verbs
+      .Add("export", "Print the store's configuration as a file for 'apply', without secrets",
+           RunExport)
+      .Footer("Example: ballast export > store.yaml");
 }
 
 }  // namespace ballast::apply

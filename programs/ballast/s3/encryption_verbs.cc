@@ -19,7 +19,7 @@
 #include "common/env/files/file_system.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/connection/admin_clients.h"
-#include "programs/ballast/objects/encrypting_path.h"
+#include "programs/ballast/objects/cluster_objects.h"
 #include "programs/ballast/s3/verbs.h"
 #include "programs/ballast/verbs.h"
 #include "protos/admin_s3.pb.h"

@@ -276,14 +276,13 @@ void AddWebhookVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<WebhookFlags>();
   verbs.Add("webhook", "Add, list and remove the receivers of bucket notifications");
   verbs
-      .Add(
-          "webhook add", "Add a receiver, and print the ARN by which buckets name it",
-          WithFlags(RunWebhookAdd, flags),
-          [flags](const std::set<std::string>&) {
-            return flags->format == "minio" || flags->format == "aws"
-                       ? absl::OkStatus()
-                       : client::Misuse("--format must be minio or aws");
-          })
+      .Add("webhook add", "Add a receiver, and print the ARN by which buckets name it",
+           WithFlags(RunWebhookAdd, flags),
+           [flags](const std::set<std::string>&) {
+             return flags->format == "minio" || flags->format == "aws"
+                        ? absl::OkStatus()
+                        : client::Misuse("--format must be minio or aws");
+           })
       .Positional("NAME", &flags->name, "1 to 64 letters, digits, hyphens and underscores")
       .Positional("URL", &flags->url, "The http or https URL to which events are posted")
       .NoEnvironment()

@@ -16,23 +16,21 @@
 #include "absl/strings/strip.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "catalog/identity/access_keys.h"
-#include "catalog/identity/session_epoch.h"
 #include "client/public/cancellation.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/peers/shardctl_client.h"
-#include "common/security/crypto.h"
+#include "common/rpc/server/own_address.h"
 #include "common/types/cluster/nodes.h"
 #include "programs/ballast/cli_options.h"
 #include "programs/ballast/command.h"
+#include "programs/ballast/s3/own_endpoint.h"
 #include "programs/ballast/s3/verbs.h"
 #include "programs/ballast/verbs.h"
 #include "protos/cluster_service.pb.h"
 #include "replication/transfer/http_client.h"
 #include "replication/transfer/remote_store.h"
-#include "s3/auth/sessions.h"
 #include "s3/observe/tracer.h"
 
 namespace ballast::s3 {
@@ -40,13 +38,12 @@ namespace {
 
 constexpr absl::Duration kSessionLifetime = absl::Hours(7 * 24);
 constexpr absl::Duration kReconnectInterval = absl::Seconds(1);
-constexpr size_t kSessionIdBytes = 8;
 constexpr size_t kLineBytesMax = KiB(256);
 constexpr uint32_t kPortMax = 65535;
 
 struct TraceArguments {
   std::vector<std::string> urls;
-  uint32_t s3_port = 9000;
+  uint32_t s3_port = 0;          // 0: that of the server that responds
   importer::StoreOptions store;  // without a URL
   std::string bucket;
   std::string prefix;
@@ -58,7 +55,7 @@ absl::Status CheckTrace(const TraceArguments& arguments, client::CliOptions& cli
   for (const std::string& url : arguments.urls) {
     RETURN_IF_ERROR(importer::CheckStoreUrl("URL", url));
   }
-  if (arguments.s3_port < 1 || arguments.s3_port > kPortMax) {
+  if (arguments.s3_port > kPortMax) {
     return client::Misuse("--s3-port must be 1 to 65535");
   }
   if (arguments.store.key_id.empty() != arguments.store.secret.empty()) {
@@ -68,45 +65,31 @@ absl::Status CheckTrace(const TraceArguments& arguments, client::CliOptions& cli
   return absl::OkStatus();
 }
 
-// The cluster knows the hosts of its nodes, but not their S3 ports.
+// The cluster knows the hosts of its nodes. They are taken to have the scheme and the port of the one
+// that responds.
 absl::StatusOr<std::set<std::string>> FindEndpoints(client::Command& command,
-                                                    const TraceArguments& arguments) {
+                                                    TraceArguments& arguments) {
   std::set<std::string> urls;
   for (const std::string& url : arguments.urls) urls.emplace(absl::StripSuffix(url, "/"));
   if (!urls.empty()) return urls;
+  ASSIGN_OR_RETURN(const auto server, command.Call<api::DescribeResponse>(api::DescribeRequest()));
+  if (arguments.store.ca_file.empty()) arguments.store.certificates = server.https_authority();
+  const std::string own = server.has_s3_url() ? server.s3_url() : "http://:9000";
+  const std::string port =
+      arguments.s3_port == 0 ? own.substr(own.rfind(':') + 1) : absl::StrCat(arguments.s3_port);
   const auto add_host_of = [&](const std::string& address) {
-    urls.insert(absl::StrCat("http://", HostOfAddress(address), ":", arguments.s3_port));
+    urls.insert(
+        absl::StrCat(own.substr(0, own.find(':')), "://", HostOfAddress(address), ":", port));
   };
   ASSIGN_OR_RETURN(const auto cluster, command.client->controller().Call<v1::ListNodesResponse>(
                                            v1::ListNodesRequest()));
   for (const v1::Node& node : cluster.nodes()) {
     if (node.state() != v1::NODE_STATE_REMOVED) add_host_of(node.address());
   }
+  if (urls.size() < 2 && server.has_s3_url() && IsOwnHost(command.options.cluster.front()))
+    return std::set{own.substr(0, own.rfind(':') + 1) + port};  // a certificate may need this name
   if (urls.empty()) add_host_of(command.options.cluster.front());
   return urls;
-}
-
-// A session is derived from an existing key and is not stored, so a killed trace leaves nothing.
-absl::Status StartSession(client::Client& client, importer::StoreOptions& store) {
-  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> keys, client::AccessKeys(client).List());
-  const auto parent = std::find_if(keys.begin(), keys.end(), [](const client::AccessKey& key) {
-    return key.user.empty() && !key.read_only && key.buckets.empty() && key.expires_unix_ms == 0 &&
-           !key.secret.empty() && !key.disabled && key.policy.empty();
-  });
-  if (parent == keys.end()) {
-    return absl::FailedPreconditionError(
-        "the store has no unrestricted, permanent access key; run 'ballast key create'");
-  }
-  const Session session{
-      MakeSessionId(security::RandomBytes(kSessionIdBytes)), parent->id,
-      static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow() + kSessionLifetime)), ""};
-  ASSIGN_OR_RETURN(const std::string epoch, client::ReadSessionEpoch(client));
-  SessionCredentials credentials =
-      IssueSession(session, {parent->secret, parent->created_unix_ms, epoch});
-  store.key_id = session.id;
-  store.secret = std::move(credentials.secret);
-  store.session_token = std::move(credentials.token);
-  return absl::OkStatus();
 }
 
 // Follows several endpoints, each on its own thread, and reconnects to those that go away. Ends
@@ -215,7 +198,7 @@ absl::Status RunTrace(client::Command& command, TraceArguments arguments) {
   }
   ASSIGN_OR_RETURN(std::set<std::string> urls, FindEndpoints(command, arguments));
   if (arguments.store.key_id.empty()) {
-    RETURN_IF_ERROR(StartSession(*command.client, arguments.store));
+    RETURN_IF_ERROR(StartSession(*command.client, kSessionLifetime, arguments.store));
   }
   return Trace(command, arguments, std::move(urls)).Run();
 }
@@ -233,8 +216,7 @@ void AddTraceVerb(client::Verbs& verbs) {
             return CheckTrace(*arguments, cli);
           })
       .Positionals("URL", &arguments->urls,
-                   "S3 endpoints to follow (default: --endpoint, or --s3-port on every machine of "
-                   "the cluster)",
+                   "S3 endpoints to follow (default: --endpoint, or every machine of the cluster)",
                    /*required=*/false)
       .String("--bucket", &arguments->bucket, "Only requests for this bucket")
       .Environment("")
@@ -245,7 +227,8 @@ void AddTraceVerb(client::Verbs& verbs) {
       .Duration("--slower-than", &arguments->slower_than,
                 "Only requests that took at least this long")
       .Environment("")
-      .Uint("--s3-port", &arguments->s3_port, "HTTP port of the machines, if no URL is given")
+      .Uint("--s3-port", &arguments->s3_port,
+            "S3 port of the machines, if no URL is given; 0: that of this machine")
       .String("--access-key", &arguments->store.key_id,
               "Unrestricted key of the store's account (default: temporary credentials, obtained "
               "through --cluster)")

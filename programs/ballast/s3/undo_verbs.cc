@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "admin/message_json.h"
 #include "catalog/buckets/deleted_buckets.h"
@@ -22,6 +23,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "programs/ballast/command.h"
+#include "programs/ballast/objects/s3_names.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/s3/bucket_text.h"
 #include "programs/ballast/s3/verbs.h"
@@ -199,8 +201,7 @@ absl::Status RunUndelete(client::Command& command, const UndoFlags& flags) {
 }
 
 absl::Status CheckUndoFlags(UndoFlags& flags, const std::set<std::string>& given) {
-  if (absl::StartsWith(flags.target, "s3://"))
-    return client::Misuse("write the bucket without s3://");
+  flags.target = std::string(absl::StripPrefix(flags.target, client::kS3Scheme));
   if (flags.target.empty() && (given.contains("BUCKET") || given.contains("BUCKET[/PREFIX]") ||
                                given.contains("BUCKET[/KEY]") || given.contains("--bucket-id"))) {
     return client::Misuse("BUCKET: the name is empty");
@@ -270,7 +271,7 @@ void AddUndoVerbs(client::Verbs& verbs) {
       .Bool("--all-versions", &flags->all_versions,
             "Restore every version of a key that has lost them all (default: the newest)")
       .String("--bucket-id", &flags->bucket_id, bucket_id_help)
-      .Bool("--dry-run", &flags->dry_run, "List the changes without making them")
+      .Bool("-n,--dry-run", &flags->dry_run, "List the changes without making them")
       .Footer(
           "After an interruption, run it again.\nExample: ballast undelete photos/2026/ --since "
           "10m --dry-run");
@@ -362,9 +363,7 @@ absl::Status RunRewind(client::Command& command, RewindFlags flags) {
 void AddRewindVerb(client::Verbs& verbs) {
   const auto flags = std::make_shared<RewindFlags>();
   const auto check = [flags](const std::set<std::string>& given) -> absl::Status {
-    if (absl::StartsWith(flags->target, "s3://")) {
-      return absl::InvalidArgumentError("write BUCKET[/PREFIX] without s3://");
-    }
+    flags->target = std::string(absl::StripPrefix(flags->target, client::kS3Scheme));
     if (given.contains("--to") == given.contains("--snapshot")) {
       return absl::InvalidArgumentError("either --to or --snapshot is required");
     }
@@ -384,7 +383,7 @@ void AddRewindVerb(client::Verbs& verbs) {
       .NoEnvironment()
       .String("--to", &flags->to, kMomentHelp)
       .String("--snapshot", &flags->snapshot, "A snapshot of the bucket, instead of a time")
-      .Bool("--dry-run", &flags->dry_run, "List the changes without making them")
+      .Bool("-n,--dry-run", &flags->dry_run, "List the changes without making them")
       .Bool("--force", &flags->force, "Rewind even to a time before the bucket and all its objects")
       .Footer(
           "A rewind can be undone by another. Without versioning, the time must be within the "

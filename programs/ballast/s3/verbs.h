@@ -47,6 +47,8 @@ void AddImportVerb(client::Verbs& verbs);
 void AddRestoreCopyVerb(client::Verbs& verbs);
 void AddClockVerb(client::Verbs& verbs);
 void AddConfirmCopyVerb(client::Verbs& verbs);
+// presign and certificate.
+void AddLinkVerbs(client::Verbs& verbs);
 void AddTraceVerb(client::Verbs& verbs);
 void AddUsageVerb(client::Verbs& verbs);
 

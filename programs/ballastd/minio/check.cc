@@ -79,8 +79,8 @@ s3::importer::PlannedStore PlanStore(const Options& options) {
   planned.machines = options.conversion.hosts.size();
   const std::string& certificate = options.s3.tls_certificate;
   const std::string& listen = options.s3.listen;
-  planned.url = absl::StrCat(certificate.empty() ? "http://" : "https://",
-                             HostOfAddress(options.store.address), ":", PortOfAddress(listen));
+  planned.url = absl::StrCat(options.s3.scheme(), HostOfAddress(options.store.address), ":",
+                             PortOfAddress(listen));
   if (!certificate.empty()) planned.certificates = CertificatesOfMinio(certificate);
   return planned;
 }

@@ -48,7 +48,7 @@ absl::Status ResolveMinioHosts(Options& options) {
     if (!named.ok()) return hosts.status();
     hosts = named;
   }
-  if (store.disks.front().starts_with("https") && options.s3.tls_certificate.empty()) {
+  if (absl::StartsWith(store.disks.front(), "https") && options.s3.scheme() != "https://") {
     return InvalidArgument(
         "the disks' URLs use https, but there is no certificate; name its directory in "
         "--certs-dir");

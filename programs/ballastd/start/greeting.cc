@@ -13,14 +13,16 @@ namespace {
 
 // A shell command that configures the AWS tools and SDKs.
 std::string ClientSetup(const std::string& url, const std::string& region,
-                        const ProvisionedKey& key) {
+                        const ProvisionedKey& key, const std::string& get_authority) {
   const bool complete = !key.generated_secret.empty();
   return absl::StrCat("For an S3 client, paste this",
                       complete         ? ""
                       : key.id.empty() ? " and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
                                        : " and set AWS_SECRET_ACCESS_KEY",
                       complete ? "" : " (if it is lost, 'ballast key create' prints a new key)",
-                      ":\n  export AWS_ENDPOINT_URL=", url, " AWS_DEFAULT_REGION=", region,
+                      ":\n", get_authority, "  export AWS_ENDPOINT_URL=", url,
+                      get_authority.empty() ? "" : " AWS_CA_BUNDLE=\"$PWD/ballast-ca.pem\"",
+                      " AWS_DEFAULT_REGION=", region,
                       key.id.empty() ? "" : " AWS_ACCESS_KEY_ID=", key.id,
                       complete ? " AWS_SECRET_ACCESS_KEY=" : "", key.generated_secret, "\n\n");
 }
@@ -112,10 +114,16 @@ std::string GreetingTail(const Store& store, const Options& options, int port,
   if (options.quiet) return WarningLines(redundancy);
   std::string text = DataLines(store, redundancy) + "\n";
   const std::string cluster = store.ClientAddresses();
+  const bool is_default = cluster == "127.0.0.1:7400";
+  const std::string get_authority =
+      options.s3.signs_itself()
+          ? absl::StrCat("  ballast certificate", is_default ? "" : " --cluster " + cluster,
+                         " > ballast-ca.pem\n")
+          : "";
   absl::StrAppend(
-      &text, ClientSetup(options.s3.Url(port), options.s3.region, key),
+      &text, ClientSetup(options.s3.Url(port), options.s3.region, key, get_authority),
       "'ballast key create' adds an access key, 'ballast status' shows the store's health",
-      cluster == "127.0.0.1:7400" ? "" : absl::StrCat(", with BALLAST_CLUSTER=", cluster), ".\n");
+      is_default ? "" : absl::StrCat(", with BALLAST_CLUSTER=", cluster), ".\n");
   return text;
 }
 

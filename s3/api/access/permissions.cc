@@ -26,6 +26,7 @@
 #include "s3/admission/rate_limiter.h"
 #include "s3/api/access/request_context.h"
 #include "s3/api/call.h"
+#include "s3/api/dialect.h"
 #include "s3/api/objects/put.h"
 #include "s3/api/objects/replicas.h"
 
@@ -479,10 +480,7 @@ bool IsFromBallast(const Call& call) {
   const bool is_signed = call.file != nullptr || call.caller.signature_v2 ||
                          absl::StartsWith(request.Get("authorization"), "AWS") ||
                          absl::StrContains(request.target, "X-Amz-Signature=");
-  return !is_signed || request.Get("user-agent") == "ballast" ||
-         absl::c_any_of(request.headers, [](const HeaderField& header) {
-           return absl::StartsWith(header.name, "x-amz-ballast-");
-         });
+  return !is_signed || IsSentByBallast(request);
 }
 
 absl::StatusOr<bool> ExpectsMinio(const Call& call) {

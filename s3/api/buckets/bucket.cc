@@ -118,12 +118,13 @@ absl::Status CreateBucket(Call& call) {
   fresh.from_minio = call.arguments.Has(param::kFromMinio);
   const bool forks =
       call.arguments.Has(param::kForkSource) || call.arguments.Has(param::kForkSnapshot);
-  ASSIGN_OR_RETURN(const Bucket bucket,
-                   forks ? CreateRequestedFork(call, fresh) : call.buckets.FindOrCreate(fresh));
+  bool is_new = forks;  // a fork's creation can be repeated
+  ASSIGN_OR_RETURN(const Bucket bucket, forks ? CreateRequestedFork(call, fresh)
+                                              : call.buckets.FindOrCreate(fresh, &is_new));
   if (!IsCallersBucket(call, bucket) && OwnerOf(bucket) != account) {
     return MakeError(kBucketAlreadyExists, "the bucket exists and belongs to another account");
   }
-  if (call.dialect->refuses_existing_bucket && bucket.created_unix_ms != fresh.created_unix_ms) {
+  if (call.dialect->refuses_existing_bucket && !is_new) {
     return MakeError(kBucketAlreadyOwned, "you own a bucket with this name already");
   }
   if (!fresh.ownership.empty() && bucket.ownership != fresh.ownership) {

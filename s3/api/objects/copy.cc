@@ -383,15 +383,22 @@ absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const FoundSource& so
 
 absl::StatusOr<client::ByteRange> CopyRange(absl::string_view header, uint64_t size) {
   if (header.empty()) return client::ByteRange{};
-  ASSIGN_OR_RETURN(const auto range, ParseRange(header, size));
+  const auto parsed = ParseRange(header, size);
+  const bool is_open = absl::EndsWith(header, "-") || absl::StartsWith(header, "bytes=-");
+  if (!parsed.ok()) {
+    return WithCause(WithElement(parsed.status(), "ActualObjectSize", absl::StrCat(size)),
+                     is_open ? "end of range" : "");
+  }
+  const std::optional<client::ByteRange>& range = *parsed;
   // A reader's range is cut at the end of the object; here that would silently lose bytes.
   if (!range.has_value() ||
       header != absl::StrCat("bytes=", range->offset_bytes, "-",
                              range->offset_bytes + *range->length_bytes - 1)) {
-    const bool beyond = range.has_value() && range->offset_bytes + *range->length_bytes == size &&
-                        !absl::EndsWith(header, "-") && !absl::StartsWith(header, "bytes=-");
-    return MakeError(beyond ? ErrorCode{kInvalidRange.name, 400} : kInvalidArgument,
-                     "the range must be bytes=FIRST-LAST, within the source");
+    const bool beyond =
+        range.has_value() && range->offset_bytes + *range->length_bytes == size && !is_open;
+    return WithCause(MakeError(beyond ? ErrorCode{kInvalidRange.name, 400} : kInvalidArgument,
+                               "the range must be bytes=FIRST-LAST, within the source"),
+                     "end of range");
   }
   return *range;
 }

@@ -146,22 +146,26 @@ absl::Status CheckDeleteConditions(Call& call, const v1::ObjectInfo& object,
   return absl::OkStatus();
 }
 
+// Checks the conditions, and makes `deletion` apply only to the object that has satisfied them.
+absl::Status PinIf(Call& call, client::Deletion& deletion, const DeleteConditions& conditions) {
+  deletion.mark_missing = false;
+  const auto object = client::Versions(call.client).Stat(deletion.key, deletion.version_id);
+  const bool if_exists = !deletion.version_id.has_value() && !ComparesAttributes(call, conditions);
+  if (client::DeleteMarkerOf(object.status()).has_value() && !if_exists) {
+    return MakeError(kPreconditionFailed, "a delete marker satisfies no condition");
+  }
+  RETURN_IF_ERROR(object.status());
+  RETURN_IF_ERROR(CheckDeleteConditions(call, *object, deletion.version_id, conditions));
+  Pin{object->generation(), object->modified_unix_ms()}.ApplyTo(deletion);
+  return absl::OkStatus();
+}
+
 // A missing object satisfies every condition, and gets no delete marker.
 Deleted DeleteIf(Call& call, client::Deletion deletion, const DeleteConditions& conditions) {
-  client::Versions versions(call.client);
-  deletion.mark_missing = false;
   Deleted deleted;
   const absl::Status status = AgainIfReplaced(call, [&]() -> absl::Status {
-    const auto object = versions.Stat(deletion.key, deletion.version_id);
-    const bool if_exists =
-        !deletion.version_id.has_value() && !ComparesAttributes(call, conditions);
-    if (client::DeleteMarkerOf(object.status()).has_value() && !if_exists) {
-      return MakeError(kPreconditionFailed, "a delete marker satisfies no condition");
-    }
-    RETURN_IF_ERROR(object.status());
-    RETURN_IF_ERROR(CheckDeleteConditions(call, *object, deletion.version_id, conditions));
-    Pin{object->generation(), object->modified_unix_ms()}.ApplyTo(deletion);
-    deleted = versions.Delete(deletion, GuardOf(call));
+    RETURN_IF_ERROR(PinIf(call, deletion, conditions));
+    deleted = client::Versions(call.client).Delete(deletion, GuardOf(call));
     return deleted.status();
   });
   return IgnoreMissing(status.ok() ? deleted : status);
@@ -202,16 +206,24 @@ void DeleteAll(Call& call, std::vector<Deletion>& deletions) {
       continue;
     }
     AddEventOrigin(call, prepared->new_version);
-    if (!deletion.conditions.empty()) {
-      deletion.result = DeleteIf(call, *std::move(prepared), deletion.conditions);
+    if (const absl::Status pinned = deletion.conditions.empty()
+                                        ? absl::OkStatus()
+                                        : PinIf(call, *prepared, deletion.conditions);
+        !pinned.ok()) {
+      deletion.result = IgnoreMissing(pinned);
     } else {
       batch.push_back(*std::move(prepared));
       batched.push_back(&deletion);
     }
   }
   const auto results = client::Versions(call.client).DeleteAll(batch, GuardOf(call));
-  for (size_t i = 0; i < batched.size(); ++i)
-    batched[i]->result = ResultOf(call, batch[i], results[i]);
+  for (size_t i = 0; i < batched.size(); ++i) {
+    const DeleteConditions& conditions = batched[i]->conditions;
+    batched[i]->result = conditions.empty() ? ResultOf(call, batch[i], results[i])
+                         : ReasonOf(results[i].status()) == v1::REASON_GENERATION_MISMATCH
+                             ? DeleteIf(call, batch[i], conditions)
+                             : IgnoreMissing(results[i]);
+  }
 }
 
 absl::StatusOr<std::vector<Deletion>> ReadDeletions(Call& call, bool& quiet) {

@@ -287,7 +287,8 @@ absl::StatusOr<std::vector<NamedPart>> ReadParts(Call& call) {
     if (parts.size() == kUploadPartsMax) return InvalidPart(part.number, "was not uploaded");
     parts.push_back(std::move(part));
   }
-  if (parts.empty()) return MakeError(kMalformedXml, "the request lists no part");
+  if (parts.empty())
+    return WithCause(MakeError(kMalformedXml, "the request lists no part"), "no part");
   return parts;
 }
 

@@ -202,6 +202,19 @@ absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
 
 }  // namespace
 
+// An object of an archive's class is always readable, as if it had been restored.
+absl::Status RestoreObject(Call& call) {
+  const absl::StatusOr<v1::ObjectInfo> object = StatTarget(call);
+  if (!object.ok() && call.bucket.versioning.empty())
+    return WithCause(object.status(), "unversioned");
+  RETURN_IF_ERROR(object.status());
+  pugi::xml_document document;
+  RETURN_IF_ERROR(ReadXml(call, document, "RestoreRequest").status());
+  const absl::string_view name = StorageClassOf(*object);
+  if (name == "GLACIER" || name == "DEEP_ARCHIVE") return call.response.Send(200);
+  return MakeError({"InvalidObjectState", 403}, "the object is not in an archive's storage class");
+}
+
 absl::Status GetObjectTagging(Call& call) {
   ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
   RETURN_IF_ERROR(AuthorizeRead(call, object));

@@ -176,6 +176,8 @@ class IdentitiesTest(AdminCase):
         for name in ("CreateBucket", "CreateFork"):
             self.assertEqual(actions.pop(name), "s3:CreateBucket")  # judged once the request has been read
         self.assertEqual(actions.pop("ReportUsage"), "admin:DataUsageInfo")  # without it, a user gets their own
+        self.assertEqual({actions.pop(name) for name in ("ListDeletedBuckets", "ListDeletedObjects", "Undelete")},
+                         {"admin:ListDeleted", "admin:Undelete"})  # likewise
         for number, allowed in enumerate(("admin:*", "kms:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):
             self.ok(self.root, "PutNamedPolicy", name=f"policy{number}", policy=admin_policy(allowed))
             caller = self.user(f"user{number}", f"policy{number}")

@@ -3,6 +3,7 @@
 
 import contextlib
 import datetime
+import hashlib
 import http.client
 import http.server
 import json
@@ -119,7 +120,7 @@ class EndpointObjectsTest(unittest.TestCase):
                 self.client.put_object(Bucket="files", Key=key, Body=key.encode())
             else:
                 self.remote("put", "-", f"files/{key}", data=key.encode())
-            self.remote("cp", f"files/{key}", "s3://files/copy")
+            self.remote("cp", f"files/{key}", "files/copy")
             self.assert_stored("copy", key.encode())
             self.assertEqual(self.remote("get", f"files/{key}", "-"), key.encode())
         self.assertEqual(self.remote("ls", "-0", "s3://files").decode().split("\0")[:-1],
@@ -177,10 +178,11 @@ class EndpointObjectsTest(unittest.TestCase):
                                          ObjectLockRetainUntilDate=until)["VersionId"]
         self.assertEqual(self.remote("stat", "locked/v").decode().split(),
                          [word for row in self.direct("stat", "locked/v").splitlines() for word in row.split()
-                          if not row.startswith(("generation", "crc32c", "stored", "meta."))])
+                          if not row.startswith(("generation", "crc32c", "stored", "meta.x-amz"))])
         described = json.loads(self.remote("stat", "files/a", "--json"))
         self.assertEqual(set(described), set(json.loads(self.direct("stat", "files/a", "--json"))) - HIDDEN)
-        self.assertEqual(described["metadata"], {"content-type": "text/plain", "lang": "en"})
+        self.assertEqual(described["metadata"], {"content-type": "text/plain", "lang": "en",
+                                                 "etag": hashlib.md5(b"old").hexdigest()})
         self.assertEqual(json.loads(self.remote("rm", "locked/v", "--json")), {"key": "locked/v", "removed": True})
         listed = ("ls", "locked/", "--versions", "--json")
         entries = [json.loads(line) for line in self.remote(*listed).splitlines()]
@@ -207,7 +209,7 @@ class EndpointObjectsTest(unittest.TestCase):
             "NoSuchBucket": ["put - none/k", "stat none/k", "ls none/"],
             "BUCKET/KEY": ["put - new", "rm other/", "rm s3://other", "stat /k"],
             "exists": ["put - files/k --if-generation-match 0"],
-            "onto itself": ["cp files/k s3://files/k"],
+            "onto itself": ["cp s3://files/k s3://files/k"],
             "--meta": ["put - files/k --meta a:b=c", "put - files/k --meta a=1 --meta A=2"],
         }.items():
             for command in commands:

@@ -54,6 +54,33 @@ class VaultEndpointsTest(VaultCase):
         await_reads("ok")
         poll_until(lambda: not self.finding(), CALL_SECONDS, "no finding")
 
+    def test_many_gateways_do_not_lock_their_role(self):
+        vault = self.start_vault()
+        role, secret = vault.approle()
+        self.serve("disk")
+        self.connect(vault, token="", approle_id=role, approle_secret=secret, cache_ttl="1s")
+        gateways = [self.start_gateway(f"gateway{number}") for number in range(6)]
+
+        def codes():
+            return {error_code(one.get_object, Bucket=BUCKET, Key="k") for one in gateways}
+
+        self.put("k", DATA, **KMS)
+        poll_until(lambda: codes() == {"ok"}, CALL_SECONDS, "all gateways read")
+        vault.call("POST", "auth/approle/role/ballast/secret-id/destroy", {"secret_id": secret})
+        vault.call("POST", "sys/leases/revoke-prefix/auth/approle", {"sync": True})
+        poll_until(lambda: "ok" not in codes(), CALL_SECONDS, "no gateway reads")
+        self.assertEqual(vault.call("GET", "sys/locked-users")["data"]["total"], 0)
+        self.add("kms_vault", approle_secret=vault.approle()[1])
+        poll_until(lambda: codes() == {"ok"}, CALL_SECONDS, "all gateways read again")
+
+    def test_status_warns_of_a_token_that_ends(self):
+        vault = self.start_vault()
+        self.serve("disk")
+        self.connect(vault, token=vault.token(ttl="1h", no_default_policy=False), cache_ttl="1s")
+        self.put("k", DATA, **KMS)
+        poll_until(lambda: "not periodic" in self.call("sh", "-c", "ballast status; true"), CALL_SECONDS,
+                   "the finding appears")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

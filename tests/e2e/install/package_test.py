@@ -9,7 +9,7 @@ from pathlib import Path
 
 from cluster_case import BINARIES, TOP, full_only, without_sanitizers
 from console_case import Page, console_url
-from store_case import FILES, StoreCase
+from store_case import BALLASTD, FILES, StoreCase
 
 CONDA_VARIABLES = ("CMAKE_PREFIX_PATH", "PKG_CONFIG_LIBDIR", "CXXFLAGS", "LDFLAGS")
 
@@ -102,12 +102,28 @@ class PackageTest(StoreCase):
                 self.assertIn(wanted, text)
 
     def test_completion_offers_subcommands_and_flags(self):
-        script = '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _ballast "$1"; echo "${COMPREPLY[*]}"'
-        for line, wanted in {"ballast ke": "key", "ballast --json key cr": "create",
+        bash = '. "$0"; COMP_LINE=$1; COMP_POINT=${#1}; _ballast "${1%% *}"; printf "%s\\n" "${COMPREPLY[@]}"'
+        # Outside its line editor, zsh has no compadd.
+        zsh = ('compadd() { print -l -- ${@[$@[(i)--]+1,-1]} }; _files() {}; words=(${(z)1}); CURRENT=$#words; '
+               'PREFIX=$words[-1]; f() { source $ZSH_ARGZERO }; f')
+        self.start(BALLASTD, "disk")
+        self.ballast("bucket", "create", "files")
+        self.ballast("put", TOP / "LICENSE", "files/dir/key")
+        for line, wanted in {"ballast ke": "key", "ballast --json key cr": "create", "ballast help sy": "sync",
                              "ballast key create --read": "--read-only", "ballast ls --js": "--json",
-                             "ballast --config ke": "", "ballastd disk --sec": "--secret-key"}.items():
-            self.assertEqual(self.call("bash", "-c", script, TOP / "packaging/completion.sh", *line.split()),
-                             wanted + "\n", line)
+                             "ballast --config ke": "", "ballastd disk --sec": "--secret-key",
+                             "ballast cp s3://files/d": "s3://files/dir/", "ballast rm fi": "files/"}.items():
+            self.assertEqual(self.call("bash", "-c", bash, TOP / "packaging/completion.sh", line).strip(),
+                             wanted.removeprefix("s3:"), line)
+            self.assertEqual(self.call("zsh", "-fc", zsh, TOP / "packaging/completion.zsh", line).strip(), wanted, line)
+            self.assertEqual(self.call("fish", "--no-config", "-c", "source $argv[1]; complete -C $argv[2]",
+                                       TOP / "packaging/completion.fish", line).strip(), wanted, line)
+
+    def test_help_and_version_are_subcommands(self):
+        self.assertEqual(self.call("ballast", "help", "bucket", "create"),
+                         self.call("ballast", "bucket", "create", "-h"))
+        self.assertEqual(self.call("ballast", "version"), self.call("ballast", "--version"))
+        self.assertNotIn("\nSubcommands:", self.call("ballast", "help"), "each has a task's heading")
 
 
 if __name__ == "__main__":

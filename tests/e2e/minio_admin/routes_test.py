@@ -30,6 +30,7 @@ ROUTES_BY_ACTION = {
     "DeleteUser": "remove-user",
     "EnableGroup": "set-group-status",
     "EnableUser": "set-user-status",
+    "ExportBucketMetadata": "export-bucket-metadata",
     "ExportIAM": "export-iam",
     "GetBucketQuota": "get-bucket-quota",
     "GetBucketTarget": "list-remote-targets",

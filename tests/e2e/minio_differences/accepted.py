@@ -46,7 +46,8 @@ def written_keys(difference):
 def is_name_refused(d):
     return minio_says(d, "InvalidBucketName", "XMinioInvalidObjectName", "XMinioInvalidResourceName") or (
         "//" in d.step.key and d.step.operation.endswith("?tagging")) or (
-        "\x01" in str(d.step.body) and minio_says(d, "MalformedXML"))
+        "\x01" in str(d.step.body) and minio_says(d, "MalformedXML")) or (
+        d.step.operation == "DeleteObjects" and "XMinioInvalidObjectName" in d.minio.values())
 
 
 def is_setting_refused(d):
@@ -55,10 +56,11 @@ def is_setting_refused(d):
             or succeeds(d.ballast) and d.fact == "outcome" and (
                 name in ("PUT ?lifecycle", "PUT ?object-lock", "PUT ?versioning", "PUT ?tagging", "DELETE ?replication")
                 or name.startswith("UploadPart") and minio_says(d, "InvalidArgument")
+                or name == "PUT object?tagging" and not str(d.step.body).isascii()
                 or name == "CopyObject" and minio_says(d, "InvalidRequest")
                 or name == "CompleteMultipartUpload" and minio_says(d, "NoSuchUpload")
                 or given.get("continuation-token") == "" or " " in given.get("x-amz-object-attributes", ""))
-            or " " in given.get("range", ""))
+            or d.fact == "ListPartsResult/StorageClass" or " " in given.get("range", ""))
 
 
 def is_signature_refused(d):
@@ -100,7 +102,9 @@ def is_policy_for_all(d):
 
 
 def is_early_answer(d):
-    """To a caller without the right, MinIO tells whether the object exists, or lists the versions."""
+    """To a caller without the right, MinIO tells whether the object exists, lists the versions, or counts the tags."""
+    if d.fact == "x-amz-tagging-count" and d.step.caller in ("anonymous", "reader"):
+        return d.fact not in d.ballast
     return d.step.caller in ("anonymous", "reader") and ballast_says(d, "AccessDenied") and (
         not succeeds(d.minio) or d.step.operation == "ListObjectVersions")
 
@@ -144,13 +148,20 @@ def is_upload_listing(d):
 
 def is_other_etag(d):
     is_copied = "-" in d.ballast.get(d.fact, "") and any("Copy" in step.operation for step in d.steps)
+    if minio_says(d, "PreconditionFailed") and "if-match" in values(d.step):
+        return any("aws:kms" in values(step).values() for step in d.steps)
+    if d.fact == "location":
+        return d.step.operation == "PostObject" and bool(re.search('etag="[0-9a-f]{96}"', d.minio.get(d.fact, "")))
     return "etag" in d.fact.lower() and d.fact in d.ballast and (
         is_copied or any("aws:kms" in values(step).values() for step in d.steps))
 
 
 def is_empty_prefix(d):
+    if d.fact.endswith(("/IsTruncated", "/NextMarker")) and values(d.step).get("delimiter", "/") not in ("", "/"):
+        return d.minio.get("ListBucketResult/IsTruncated") == "true"
     deletes = any(step.operation.startswith("DeleteObject") for step in d.steps)
-    return deletes and d.step.operation in ("ListObjects", "ListObjectsV2") and d.fact != "outcome" and any(
+    repeats = "marker" in values(d.step) and values(d.step).get("delimiter") != "/"
+    return (deletes or repeats) and d.step.operation in ("ListObjects", "ListObjectsV2") and d.fact != "outcome" and any(
         "CommonPrefixes" in name and value not in d.ballast.values() for name, value in d.minio.items())
 
 
@@ -167,10 +178,14 @@ def is_left_out_by_conversion(d):
     return CONVERSION in d.steps and (
         ballast_says(d, "NoSuchUpload") or d.fact.lower().replace("-", "").endswith("storageclass")
         or d.minio.get(d.fact) in ("null", "OFF")
+        or d.fact.startswith("ListMultipartUploadsResult/Upload") and d.fact not in d.ballast
+        or d.step.operation == "GET ?tagging" and not any("/Tag" in fact and "Key" in fact for fact in d.minio)
         or d.step.operation == "GET object?legal-hold" and ballast_says(d, "NoSuchObjectLockConfiguration"))
 
 
 def is_plain_upload(d):
+    if d.step.operation == "CopyObject" and succeeds(d.minio) and ballast_says(d, "InvalidRequest"):
+        return any("x-amz-server-side-encryption" in values(step) for step in d.steps[:-1])
     return d.step.operation == "CompleteMultipartUpload" and ballast_says(d, "InvalidRequest") and any(
         step.operation == "PUT ?encryption" for step in d.steps)
 
@@ -182,13 +197,17 @@ def is_detail_of_error(d):
         or "%01" in str(step.headers) or step.operation == "DeleteObjects"
         or "Copy" in step.operation and outcome(d.minio)[4:] not in ("NoSuchKey", "NoSuchVersion"))
     is_type = d.fact == "content-type" and (not succeeds(d.minio) or step.operation.endswith("?acl"))
-    return is_key or is_type or d.fact in ("cache-control", "expires") and d.minio["status"] == "412"
+    is_header = (d.fact in ("x-amz-server-side-encryption", "x-amz-tagging-count") and d.minio["status"] == "416"
+                 or d.fact.startswith("x-minio-error-") and step.operation == "GET ?policyStatus")
+    return is_key or is_type or is_header or d.fact in ("cache-control", "expires") and d.minio["status"] == "412"
 
 
 def has_two_faults(d):
     statuses = {d.minio["status"], d.ballast["status"]}
     if d.fact != "outcome" or succeeds(d.minio) or succeeds(d.ballast):
         return False
+    if d.minio["status"] == "426":  # an admin path with another method, and without rights
+        return d.ballast["status"] == "403"
     if d.step.flaw == "unknown scheme" or d.step.flaw and ballast_says(d, "NotImplemented"):
         return True
     return (d.lacks_target or d.step.operation == "PUT ?replication") and (
@@ -221,10 +240,10 @@ ROWS = (
     Row("ETags", is_other_etag),
     Row("Details of errors", is_detail_of_error),
     Row("Two faults", lambda d: has_two_faults(d) or minio_says(d, "InternalError")),
-    Row("Missing operations", lambda d: ballast_says(d, "NotImplemented") and d.step.operation.endswith("?restore")
-        or "/Internal/" in d.fact),
+    Row("Missing operations", lambda d: "/Internal/" in d.fact),
     Row("Conversion", is_left_out_by_conversion),
-    Row("Deleted buckets", lambda d: d.step.operation.startswith("PUT ?") and d.lacks_target and succeeds(d.minio)),
+    Row("Deleted buckets", lambda d: d.lacks_target and succeeds(d.minio) and (
+        d.step.operation.startswith("PUT ?") or values(d.step).get("max-keys") == "0")),
 )
 
 

@@ -253,7 +253,8 @@ class Generator:
     def object_setting(self):
         key, version, _ = self.target()
         name, bodies = self.one(
-            ("tagging", TAGS), ("tagging", TAGS[:2]), ("acl", SETTINGS["acl"]), ("torrent", [""]), ("restore", [""]),
+            ("tagging", TAGS), ("tagging", TAGS[:2]), ("acl", SETTINGS["acl"]), ("torrent", [""]),
+            ("restore", [xml("RestoreRequest", xml("Days", "1"))]),
             ("legal-hold", [xml("LegalHold", xml("Status", one)) for one in ("ON", "OFF", "x")]),
             ("retention", [xml("Retention", xml("Mode", mode), xml("RetainUntilDate", until)) for mode, until in (
                 ("GOVERNANCE", UNTIL), ("COMPLIANCE", UNTIL), ("GOVERNANCE", "2001-01-01T00:00:00Z"), ("x", UNTIL))]))
@@ -262,7 +263,7 @@ class Generator:
         method = self.one("GET", "GET", "PUT", "PUT", *["DELETE"] * (name == "tagging"))
         method = {"torrent": "GET", "restore": "POST"}.get(name, method)
         return Step(f"{method} object?{name}", method, key, ((name, None), *version),
-                    body=self.usually(*bodies) if method == "PUT" else "")
+                    body=self.usually(*bodies) if method in ("PUT", "POST") else "")
 
     def bucket_setting(self):
         name = self.one(*SETTINGS, *list(SETTINGS)[:5] * 3)
@@ -307,7 +308,9 @@ class Generator:
             return Step(name, "PUT", begun.key, (part, upload), self.some(ranges) + self.source())
         if name == "CompleteMultipartUpload":
             return Step(name, "POST", begun.key, (upload,), self.conditions("x", chance=0.1), xml(name, *listed))
-        limits = [(limit, one) for limit in ("max-parts", "part-number-marker") for one in LIMITS]
+        # MinIO crashes if the marker is the last of its parts.
+        limits = [(limit, one) for limit in ("max-parts", "part-number-marker") for one in LIMITS
+                  if limit == "max-parts" or one not in ("1", "2")]
         return Step(name, "GET" if name == "ListParts" else "DELETE", begun.key,
                     (upload, *self.some(limits, 0.4 * (name == "ListParts"))))
 

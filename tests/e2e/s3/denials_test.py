@@ -22,7 +22,8 @@ from raw_client import RawClient
 SOURCE = (TOP / "catalog/policy/actions.cc").read_text()
 ACTIONS = set(re.findall(r'\{"s3:(\w+)", k', SOURCE))
 # Requests outside of the model are in access/versions_test.py and notifications/watch_test.py.
-OUTSIDE_OF_MODEL = {"ReplicateDelete", "ListenBucketNotification", "ListenNotification"}
+# RestoreObject has no effect to guard.
+OUTSIDE_OF_MODEL = {"ReplicateDelete", "ListenBucketNotification", "ListenNotification", "RestoreObject"}
 BACKDATED = {"x-amz-ballast-modified-ms": "1000"}
 
 

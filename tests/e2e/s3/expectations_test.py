@@ -16,7 +16,7 @@ class ExpectationsTest(RequestCase):
         self.assertEqual(ballast("ls", f"s3://{self.bucket}").stdout, f"{self.bucket}/k\n")
         for arguments, message in ((("put", "/dev/null", "typo/a", "--quiet"), "there is no bucket typo"),
                                    (("put", "-r", os.path.dirname(__file__), "typo"), "there is no bucket typo"),
-                                   (("cp", f"s3://{self.bucket}/k", "typo/b"), "there is no bucket typo"),
+                                   (("cp", f"s3://{self.bucket}/k", "s3://typo/b"), "there is no bucket typo"),
                                    (("put", "/dev/null", self.bucket), "is a bucket"),
                                    (("put", "-", f"{self.bucket}/"), "name the object")):
             refused = ballast(*arguments, check=False)
@@ -27,7 +27,7 @@ class ExpectationsTest(RequestCase):
         self.assertIn("warning: there is no bucket meant", ballast("put", "/dev/null", "meant/b").stderr)
         ballast("rm", "meant/a", "meant/b")
         ballast("put", "/dev/null", f"{self.bucket}/")
-        ballast("cp", f"{self.bucket}/k", f"s3://{self.bucket}/dir/")
+        ballast("cp", f"s3://{self.bucket}/k", f"s3://{self.bucket}/dir/")
         self.assertEqual(self.keys(), ["dir/k", "k", "null"])
         ballast("rm", f"{self.bucket}/dir/k", f"{self.bucket}/null")
         unaffected = ballast("settings").stdout

@@ -97,7 +97,8 @@ class ModelTest(SmallS3Case):
             with self.subTest(operation=operation):
                 self.assertEqual(differences(self.fixture.initial, state), {})
                 if operation not in member_table.OTHER_HOST:
-                    self.assertEqual((response.status, response.code), (501, "NotImplemented"))
+                    self.assertEqual((response.status, response.code), (403, "InvalidObjectState")
+                                     if operation == "RestoreObject" else (501, "NotImplemented"))
             self.fixture.restore(state)
 
     def test_members_of_the_installed_model_do_what_the_table_says(self):

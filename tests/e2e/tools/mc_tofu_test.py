@@ -4,6 +4,7 @@
 import json
 import subprocess
 import unittest
+from pathlib import Path
 
 from cluster_case import poll_until
 from store_case import BALLASTD, StoreCase, http_status
@@ -14,6 +15,19 @@ OUTPUT = """
 variable "text" {}
 output "text" { value = var.text }
 """
+RESOURCE = 'resource "aws_s3_bucket_{}" "logs" {{\nbucket = aws_s3_bucket.logs.id\n{}\n}}\n'
+SETTINGS = "".join(RESOURCE.format(kind, body) for kind, body in {
+    "versioning": 'versioning_configuration { status = "Enabled" }',
+    "cors_configuration": 'cors_rule {\nallowed_methods = ["GET"]\nallowed_origins = ["*"]\n}',
+    "server_side_encryption_configuration":
+        'rule {\napply_server_side_encryption_by_default { sse_algorithm = "AES256" }\n}',
+    "ownership_controls": 'rule { object_ownership = "BucketOwnerEnforced" }',
+    "public_access_block": "block_public_acls = true",
+    "website_configuration": 'index_document { suffix = "index.html" }',
+    "lifecycle_configuration": 'rule {\nid = "old"\nstatus = "Enabled"\nfilter {}\nexpiration { days = 30 }\n}',
+    "policy": """policy = jsonencode({Version = "2012-10-17", Statement = [{
+        Effect = "Allow", Principal = "*", Action = "s3:GetObject", Resource = "${aws_s3_bucket.logs.arn}/*"}]})""",
+}.items())
 
 
 class ToolCase(StoreCase):
@@ -145,8 +159,8 @@ class McTest(ToolCase):
 @needs("tofu")
 class OpenTofuTest(ToolCase):
 
-    def tofu(self, *arguments):
-        return self.call(find("tofu"), *arguments, AWS_ACCESS_KEY_ID=self.exported["ACCESS_KEY_ID"],
+    def tofu(self, *arguments, status=0):
+        return self.call(find("tofu"), *arguments, status=status, AWS_ACCESS_KEY_ID=self.exported["ACCESS_KEY_ID"],
                          AWS_SECRET_ACCESS_KEY=self.exported["SECRET_ACCESS_KEY"])
 
     def test_keeps_encrypted_versions_of_its_state(self):
@@ -161,6 +175,33 @@ class OpenTofuTest(ToolCase):
         self.assertEqual([entry["Key"] for entry in self.client.list_objects_v2(Bucket="files")["Contents"]], ["state"])
         versions = self.client.list_object_versions(Bucket="files")["Versions"]
         self.assertGreaterEqual([version["Key"] for version in versions].count("state"), 2)
+
+    def use_provider(self, text):
+        mirror = Path(find("tofu")).parent.parent
+        provider = next(mirror.rglob("terraform-provider-aws*[!n]"))
+        (self.scratch / "plugins").mkdir(exist_ok=True)
+        if not (link := self.scratch / "plugins/terraform-provider-aws").exists():
+            link.symlink_to(provider)
+        (self.scratch / ".tofurc").write_text(
+            f'provider_installation {{\n dev_overrides {{ "hashicorp/aws" = "{link.parent}" }}\n}}')
+        (self.scratch / "main.tf").write_text(text.replace("http://HOST:9000", self.url))
+
+    def test_the_aws_provider_manages_buckets(self):
+        manual = marked("docs/s3/applications.md", "tofu-provider")
+        self.use_provider(manual + SETTINGS)
+        self.tofu("apply", "-auto-approve")
+        self.assertIn("No changes", self.tofu("plan"))
+        logs, = [one for one in self.query("export")["buckets"] if one["name"] == "logs"]
+        self.assertEqual([logs[name] for name in ("tags", "versioning", "encryption", "ownership")],
+                         [{"team": "web"}, True, True, "BucketOwnerEnforced"])
+        self.assertEqual([logs["cors"][0]["origins"], logs["lifecycle"][0]["expire_days"]], [["*"], 30])
+
+        self.use_provider(manual + 'resource "aws_iam_user" "one" { name = "alice" }')
+        self.assertRegex(self.tofu("apply", "-auto-approve", "-target=aws_iam_user.one", "-no-color", status=1),
+                         "(?s)501.*ballast user")
+        self.use_provider(manual + SETTINGS)
+        self.tofu("destroy", "-auto-approve")
+        self.assertEqual([one["Name"] for one in self.client.list_buckets()["Buckets"]], ["files"])
 
 
 if __name__ == "__main__":

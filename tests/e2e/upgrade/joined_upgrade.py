@@ -45,10 +45,12 @@ class JoinedUpgradeTest(machines_case.MachinesCase):
         self.wait_for_redundancy(first)
         self.switch(first, BINARIES)
         self.assertFalse(self.copy_makes_links(first), "1.1 would refuse the disk")
+        self.assertRegex(first.output("ballast", "status"), r"release   1\.1\.0 on b, c\nrelease   2\.[\d.]+ on a\n")
         self.switch(first, PREVIOUS)
         for machine in machines:
             self.switch(machine, BINARIES)
         poll_until(lambda: self.copy_makes_links(first), 10, "copies are linked")
+        self.assertNotIn("release ", first.output("ballast", "status"))
         self.kill(first)
         self.load.verify(machines[1])
 

@@ -116,7 +116,6 @@ class CommandsTest(VersionsCase):
         self.s3.delete_object(**self.at, VersionId=gone)
         self.assertIn("deleted permanently", self.ballast("rewind", self.bucket, "--to", then, status=1))
         self.assertEqual(self.read(), b"3")
-        self.assertIn("without s3://", self.ballast("rewind", f"s3://{self.bucket}", "--to", "1h", status=2))
         self.assertIn("future", self.ballast("rewind", self.bucket, "--to", "2999-01-01", status=2))
         self.assertIn("does not exist", self.ballast("rewind", "nowhere", "--to", "1h", status=1))
         self.versioning("Suspended")

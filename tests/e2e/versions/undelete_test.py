@@ -164,7 +164,6 @@ class UndeleteTest(UndoCase):
     def test_bad_input_is_refused(self):
         for window in "", "soon", "-1s", "367d", "1.5ms", "5":
             self.ballast("bucket", "undo", self.bucket, "--", window, status=2)
-        self.assertIn("without s3://", self.ballast("undelete", f"s3://{self.bucket}", status=2))
         self.assertIn("--since", self.ballast("undelete", self.bucket, "--since", "", status=2))
         self.assertIn("one key", self.ballast("undelete", self.bucket, "--id", "0000000000000001", status=1))
         self.assertIn("this id", self.ballast("undelete", f"{self.bucket}/k", "--id", "0000000000000001", status=1))

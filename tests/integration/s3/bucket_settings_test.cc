@@ -507,6 +507,8 @@ buckets:
     cors: [{origins: ["*"], methods: [GET]}]
     website: {index: i.html, redirects: [{prefix: a/, new_key: b}]}
     lifecycle: [{id: r, expire_days: 9}]
+    ownership: BucketOwnerPreferred
+    public_access_block: {block_public_policy: true}
     owner: NAME-owner
     policy: )" + sample.policy;
   ASSERT_EQ(Apply(file).status(), absl::OkStatus());

@@ -45,8 +45,8 @@ class Node {
     });
     service_ = MakeShardctlService(*calls_, machine_, watches_);
     pools_ = MakePoolService(*calls_, machine_, pool_watches_);
-    cluster_ = MakeClusterService(*calls_, machine_, nullptr,
-                                                [] { return v1::GetMembersResponse(); });
+    cluster_ =
+        MakeClusterService(*calls_, machine_, nullptr, [] { return v1::GetMembersResponse(); });
     auto server = GrpcServer::Start(listen, {service_.get(), pools_.get(), cluster_.get()});
     CHECK_OK(server.status());
     server_ = *std::move(server);

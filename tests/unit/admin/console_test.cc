@@ -9,6 +9,7 @@
 #include "catalog/protocol/s3_error.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "s3/auth/signature_v4.h"
 #include "s3/observe/request_metrics.h"
 
 namespace ballast::s3::console {

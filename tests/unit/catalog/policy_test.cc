@@ -191,7 +191,7 @@ TEST(PolicyTest, ADenyThatCanNeverMatchIsRefusedButStaysLoadable) {
       {R"("s3:*")", "b", "", ""},
       {R"("s3:DeleteObject", "s3:DeleteBucket")", "b*", "", ""},
       {R"("s3:DeleteObject")", "${aws:username}", "", ""},
-      {R"("s3:RestoreObject")", "b", "", ""},
+      {R"("s3:GetObjectTorrent")", "b", "", ""},
       {R"("s3:DeleteObject")", "*", R"("Null": {"s3:VersionId": "false"})", ""},
       {R"("s3:GetObject")", "*", R"("StringNotLike": {"s3:prefix": "a*"})", ""},
   };

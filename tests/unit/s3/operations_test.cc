@@ -61,10 +61,10 @@ TEST(OperationsTest, EveryRowHasAnActionOnTheRightKindOfResource) {
                                                                 : Resource::kObject;
     EXPECT_EQ(resource, keys_in_body ? Resource::kObject : row.resource) << row.name;
     EXPECT_FALSE(absl::StrContains(row.action, '*')) << row.name;
-    // Amazon has no separate actions for the lock of a version, or for its replication.
+    // Amazon has no separate actions for the lock, restoration or replication of a version.
     if (absl::c_linear_search(row.parameters, &param::kAnyVersionId) &&
         row.subresource != "retention" && row.subresource != "legal-hold" &&
-        !absl::StartsWith(row.action, "s3:Replicate")) {
+        row.subresource != "restore" && !absl::StartsWith(row.action, "s3:Replicate")) {
       const iam::Action* const for_version = iam::FindAction(row.action, /*names_version=*/true);
       ASSERT_NE(for_version, nullptr) << row.name;
       EXPECT_TRUE(absl::StrContains(for_version->name, "Version")) << row.name;

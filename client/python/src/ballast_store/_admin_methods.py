@@ -13,9 +13,11 @@ class AdminMethods(AdminCalls):
         """The server's version and cluster. A cheap test of the connection and the credentials."""
         return self._call("Describe", "EFFECT_READ", m.DescribeRequest, m.DescribeResponse)
 
-    def get_status(self) -> m.GetStatusResponse:
-        """The store's health. Succeeds during an outage too, and then says what does not respond."""
-        return self._call("GetStatus", "EFFECT_READ", m.GetStatusRequest, m.GetStatusResponse)
+    def get_status(self, *, with_releases: bool | None = None) -> m.GetStatusResponse:
+        """The store's health. Succeeds during an outage too, and then says what does not respond. `with_releases`: also
+        ask each machine for its release."""
+        return self._call("GetStatus", "EFFECT_READ", m.GetStatusRequest, m.GetStatusResponse,
+                          with_releases=with_releases)
 
     def reset_record(self, *, key: str | None = None) -> m.ResetRecordResponse:
         """Gives up a system record that cannot be read. A bucket, user, group or policy is replaced by one that allows
@@ -117,12 +119,15 @@ class AdminMethods(AdminCalls):
 
     def trace(
             self, *, bucket: str | None = None, prefix: bytes | str | None = None, errors: bool | None = None,
-            slower_than_ms: int | None = None, all_nodes: bool | None = None) -> Generator[m.TraceResponse, None, None]:
+            slower_than_ms: int | None = None, all_nodes: bool | None = None,
+            recent: bool | None = None) -> Generator[m.TraceResponse, None, None]:
         """The S3 and console requests of this server as they finish, until the caller leaves. `bucket`: empty: any.
         `prefix`: of the key. `errors`: only requests that failed. `all_nodes`: also the requests of the other nodes
-        that the cluster has at the start."""
+        that the cluster has at the start. `recent`: begins with the last 1,000 failed requests of each node, except
+        those with status 404."""
         return self._stream("Trace", "EFFECT_READ_SECRETS", m.TraceRequest, m.TraceResponse, bucket=bucket,
-                            prefix=prefix, errors=errors, slower_than_ms=slower_than_ms, all_nodes=all_nodes)
+                            prefix=prefix, errors=errors, slower_than_ms=slower_than_ms, all_nodes=all_nodes,
+                            recent=recent)
 
     def follow_log(
             self, *, last: int | None = None,
@@ -488,16 +493,17 @@ class AdminMethods(AdminCalls):
             self, *, id: str | None = None, disabled: bool | None = None, secret: str | None = None,
             name: str | None = None, description: str | None = None, policy: bytes | str | None = None,
             expires_unix_ms: int | None = None, expires: str | None = None, disable_created: bool | None = None,
+            read_only: bool | None = None, buckets: m.Identities.Names | dict[str, Any] | None = None,
             edited: m.AccessKey | dict[str, Any] | None = None) -> m.AccessKey:
         """Changes an access key, or disables it and those that it created. NOT_FOUND. FAILED_PRECONDITION if a caller
         with a key would leave no administrator's key. `secret`: ends the key's sessions. `policy`: empty: none.
         `expires_unix_ms`: 0: never. `expires`: as in CreateKeyRequest, or "never". `disable_created`: with `disabled`;
-        as in RemoveKeyRequest. `edited`: As it was read. If the key has changed since, the call fails with
-        FAILED_PRECONDITION."""
+        as in RemoveKeyRequest. `buckets`: without names: all. `edited`: As it was read. If the key has changed since,
+        the call fails with FAILED_PRECONDITION."""
         return self._call("UpdateKey", "EFFECT_IDEMPOTENT", m.UpdateKeyRequest, m.AccessKey, id=id, disabled=disabled,
                           secret=secret, name=name, description=description, policy=policy,
                           expires_unix_ms=expires_unix_ms, expires=expires, disable_created=disable_created,
-                          edited=edited)
+                          read_only=read_only, buckets=buckets, edited=edited)
 
     def remove_key(self, *, id: str | None = None, disable_created: bool | None = None) -> m.RemoveKeyResponse:
         """Removes an access key, and disables those that it created. Fails as UpdateKey does. `disable_created`: Also

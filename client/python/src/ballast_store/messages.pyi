@@ -1413,7 +1413,9 @@ class DescribeRequest(_Message):
 class DescribeResponse(_Message):
     version: str
     cluster_id: str
-    def __init__(self, *, version: str | None = ..., cluster_id: str | None = ...) -> None: ...
+    s3_url: str
+    https_authority: str
+    def __init__(self, *, version: str | None = ..., cluster_id: str | None = ..., s3_url: str | None = ..., https_authority: str | None = ...) -> None: ...
 
 class Destination(_Message):
     name: str
@@ -1637,9 +1639,14 @@ class GetShardMapRequest(_Message):
     def __init__(self, *, shards: Sequence[int] | None = ...) -> None: ...
 
 class GetStatusRequest(_Message):
-    def __init__(self) -> None: ...
+    with_releases: bool
+    def __init__(self, *, with_releases: bool | None = ...) -> None: ...
 
 class GetStatusResponse(_Message):
+    class Release(_Message):
+        machine: str
+        release: str
+        def __init__(self, *, machine: str | None = ..., release: str | None = ...) -> None: ...
     cluster_id: str
     shard_count: int
     config_version: int
@@ -1659,7 +1666,8 @@ class GetStatusResponse(_Message):
     snapshots: Sequence[BucketSnapshots]
     master_groups: MasterGroups
     space: Space
-    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ..., snapshots: Sequence[BucketSnapshots | dict[str, Any]] | None = ..., master_groups: MasterGroups | dict[str, Any] | None = ..., space: Space | dict[str, Any] | None = ...) -> None: ...
+    releases: Sequence[GetStatusResponse.Release]
+    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ..., snapshots: Sequence[BucketSnapshots | dict[str, Any]] | None = ..., master_groups: MasterGroups | dict[str, Any] | None = ..., space: Space | dict[str, Any] | None = ..., releases: Sequence[GetStatusResponse.Release | dict[str, Any]] | None = ...) -> None: ...
 
 class GetSwitchStateRequest(_Message):
     destination: str
@@ -3072,7 +3080,8 @@ class TraceRequest(_Message):
     errors: bool
     slower_than_ms: int
     all_nodes: bool
-    def __init__(self, *, bucket: str | None = ..., prefix: builtins.bytes | None = ..., errors: bool | None = ..., slower_than_ms: int | None = ..., all_nodes: bool | None = ...) -> None: ...
+    recent: bool
+    def __init__(self, *, bucket: str | None = ..., prefix: builtins.bytes | None = ..., errors: bool | None = ..., slower_than_ms: int | None = ..., all_nodes: bool | None = ..., recent: bool | None = ...) -> None: ...
 
 class TraceResponse(_Message):
     time: str
@@ -3097,9 +3106,10 @@ class TraceResponse(_Message):
     truncated: bool
     count: int
     admin_method: str
+    reason: str
     node: str
     node_error: str
-    def __init__(self, *, time: str | None = ..., event: str | None = ..., id: str | None = ..., origin: str | None = ..., operation: str | None = ..., method: str | None = ..., bucket: str | None = ..., key: str | None = ..., version_id: str | None = ..., detail: str | None = ..., status: int | None = ..., error: str | None = ..., duration_us: int | None = ..., received_bytes: int | None = ..., sent_bytes: int | None = ..., peer: str | None = ..., access_key: str | None = ..., account: str | None = ..., user_agent: str | None = ..., truncated: bool | None = ..., count: int | None = ..., admin_method: str | None = ..., node: str | None = ..., node_error: str | None = ...) -> None: ...
+    def __init__(self, *, time: str | None = ..., event: str | None = ..., id: str | None = ..., origin: str | None = ..., operation: str | None = ..., method: str | None = ..., bucket: str | None = ..., key: str | None = ..., version_id: str | None = ..., detail: str | None = ..., status: int | None = ..., error: str | None = ..., duration_us: int | None = ..., received_bytes: int | None = ..., sent_bytes: int | None = ..., peer: str | None = ..., access_key: str | None = ..., account: str | None = ..., user_agent: str | None = ..., truncated: bool | None = ..., count: int | None = ..., admin_method: str | None = ..., reason: str | None = ..., node: str | None = ..., node_error: str | None = ...) -> None: ...
 
 class Traffic(_Message):
     requests: int
@@ -3170,8 +3180,10 @@ class UpdateKeyRequest(_Message):
     expires_unix_ms: int
     expires: str
     disable_created: bool
+    read_only: bool
+    buckets: Identities.Names
     edited: AccessKey
-    def __init__(self, *, id: str | None = ..., disabled: bool | None = ..., secret: str | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ..., expires_unix_ms: int | None = ..., expires: str | None = ..., disable_created: bool | None = ..., edited: AccessKey | dict[str, Any] | None = ...) -> None: ...
+    def __init__(self, *, id: str | None = ..., disabled: bool | None = ..., secret: str | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ..., expires_unix_ms: int | None = ..., expires: str | None = ..., disable_created: bool | None = ..., read_only: bool | None = ..., buckets: Identities.Names | dict[str, Any] | None = ..., edited: AccessKey | dict[str, Any] | None = ...) -> None: ...
 
 class UpdateUserRequest(_Message):
     name: str

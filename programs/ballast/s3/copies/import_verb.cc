@@ -32,6 +32,7 @@
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/progress_bar.h"
 #include "programs/ballast/s3/copies/temporary_key.h"
+#include "programs/ballast/s3/own_endpoint.h"
 #include "programs/ballast/s3/verbs.h"
 #include "protos/admin_cluster.pb.h"
 #include "replication/delivery/imported_buckets.h"
@@ -389,6 +390,7 @@ absl::Status RunImport(client::Command& command, ImportArguments arguments) {
   }
   if (command.client == nullptr)
     return ImportSelection(command, arguments, /*key_is_temporary=*/false);
+  RETURN_IF_ERROR(FollowHttps(command, arguments.destination));
   ASSIGN_OR_RETURN(const api::AccessKey key, CreateTemporaryKey(command));
   arguments.destination.key_id = key.id();
   arguments.destination.secret = key.secret();
@@ -426,7 +428,7 @@ void AddImportVerb(client::Verbs& verbs) {
   source.name = "source";
   source.is_source = true;
   destination.name = "destination";
-  destination.url = "http://127.0.0.1:9000";
+  destination.url = kDefaultEndpointUrl;
   FlagSet& flags =
       verbs.Add("import", "Copy buckets and users from another S3 store or from MinIO's disks",
                 WithFlags(importer::RunImport, arguments),
@@ -448,7 +450,7 @@ void AddImportVerb(client::Verbs& verbs) {
       .String("--destination", &destination.url, "URL of Ballast's S3 endpoint");
   importer::AddStoreFlags(flags, destination, arguments->destination_secret_file);
   flags.NoEnvironment()
-      .Bool("--dry-run", &options.dry_run, "Report what would be copied, and copy nothing")
+      .Bool("-n,--dry-run", &options.dry_run, "Report what would be copied, and copy nothing")
       .Bool("--prune", &options.prune, "Delete imported versions that the source no longer has")
       .Bool("--refresh-tags", &options.refresh_tags,
             "Replace the tags and the grants of existing versions with the source's")

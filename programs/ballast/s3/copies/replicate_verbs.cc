@@ -423,7 +423,7 @@ void AddReplicateVerbs(client::Verbs& verbs) {
                          "Delete objects at a Ballast destination that this store no longer has",
                          WithFlags(RunReplicatePrune, flags)),
                *flags)
-      .Bool("--dry-run", &flags->dry_run, "List the keys without deleting them")
+      .Bool("-n,--dry-run", &flags->dry_run, "List the keys without deleting them")
       .Environment("")
       .Footer("Example: ballast replicate prune --dry-run");
   verbs
@@ -520,7 +520,7 @@ FlagSet& AddSwitchFlags(FlagSet& set, SwitchFlags& flags) {
       .String("--secret-file", &flags.secret_file, "File with the secret of that key")
       .String("--url", &flags.url, "S3 address at which the copy reaches this store; remembered")
       .String("--ca-file", &flags.ca_file, "PEM certificates that the copy trusts for --url")
-      .Bool("--dry-run", &flags.dry_run, "Only check, and list the steps")
+      .Bool("-n,--dry-run", &flags.dry_run, "Only check, and list the steps")
       .Bool("--cancel", &flags.cancel, "End an unfinished run; writes stay where they were");
 }
 
@@ -553,7 +553,7 @@ void AddSwitchVerbs(client::Verbs& verbs) {
       .NoEnvironment()
       .Bool("--allow-incomplete", &flags->allow_incomplete,
             "Continue although the standby may be incomplete")
-      .Bool("--dry-run", &flags->dry_run, "Only check, and list the changes")
+      .Bool("-n,--dry-run", &flags->dry_run, "Only check, and list the changes")
       .Footer("If it is interrupted, run it again.\nExample: ballast replicate takeover --dry-run");
   AddSwitchFlags(verbs.Add("replicate return",
                            "At the original source: move the writes back from the standby", back),
@@ -597,7 +597,7 @@ void AddStandbyVerbs(client::Verbs& verbs) {
       .Add("replicate promote",
            "At a standby: activate the source's access keys and bucket settings",
            WithFlags(RunPromote, dry_run))
-      .Bool("--dry-run", dry_run.get(), "Only list the changes")
+      .Bool("-n,--dry-run", dry_run.get(), "Only list the changes")
       .Environment("")
       .Footer("Example: ballast replicate promote --dry-run");
   verbs

@@ -24,6 +24,7 @@
 #include "programs/ballast/connection/admin_clients.h"
 #include "programs/ballast/output/progress_bar.h"
 #include "programs/ballast/s3/copies/temporary_key.h"
+#include "programs/ballast/s3/own_endpoint.h"
 #include "programs/ballast/s3/verbs.h"
 #include "replication/remote_link.h"
 
@@ -202,6 +203,7 @@ absl::Status RunRestore(client::Command& command, RestoreArguments arguments) {
                    OpenCopySource(copy, arguments.sealing_key, arguments.generation));
   arguments.copy.predecessors.assign(source.description.predecessors().begin(),
                                      source.description.predecessors().end());
+  RETURN_IF_ERROR(s3::FollowHttps(command, arguments.endpoint));
   ASSIGN_OR_RETURN(const auto key, s3::importer::CreateTemporaryKey(command));
   arguments.endpoint.key_id = key.id();
   arguments.endpoint.secret = key.secret();
@@ -227,7 +229,7 @@ namespace ballast::s3 {
 void AddRestoreCopyVerb(client::Verbs& verbs) {
   const auto arguments = std::make_shared<recovery::RestoreArguments>();
   arguments->endpoint.name = "destination";
-  arguments->endpoint.url = "http://127.0.0.1:9000";
+  arguments->endpoint.url = s3::kDefaultEndpointUrl;
   recovery::RestoreOptions& options = arguments->options;
   verbs
       .Add("replicate restore", "Fill an empty store from the copy of a lost one",
@@ -251,7 +253,7 @@ void AddRestoreCopyVerb(client::Verbs& verbs) {
       .String("--destination-ca", &arguments->endpoint.ca_file,
               "PEM file of the authority that signed its certificate")
       .NoEnvironment()
-      .Bool("--dry-run", &options.dry_run, "Check the copy and report what would be restored")
+      .Bool("-n,--dry-run", &options.dry_run, "Check the copy and report what would be restored")
       .Bool("--with-deleted", &options.with_deleted,
             "Also restore what the source had deleted and the copy still has")
       .Bool("--allow-incomplete", &options.allow_incomplete,

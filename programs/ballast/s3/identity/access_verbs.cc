@@ -294,14 +294,13 @@ void AddPolicyVerbs(client::Verbs& verbs) {
   const auto holder = std::make_shared<PolicyHolder>();
   const auto add = [&](const std::string& name, const std::string& help, auto run) -> FlagSet& {
     return verbs
-        .Add(
-            name, help, WithFlags(run, holder),
-            [holder](const std::set<std::string>& given) {
-              return holder->user.empty() == holder->bucket.empty() ||
-                             given.contains("--user") == given.contains("--bucket")
-                         ? client::Misuse("give either --user or --bucket")
-                         : absl::OkStatus();
-            })
+        .Add(name, help, WithFlags(run, holder),
+             [holder](const std::set<std::string>& given) {
+               return holder->user.empty() == holder->bucket.empty() ||
+                              given.contains("--user") == given.contains("--bucket")
+                          ? client::Misuse("give either --user or --bucket")
+                          : absl::OkStatus();
+             })
         .NoEnvironment()
         .String("--user", &holder->user, "The user whose policy it is")
         .String("--bucket", &holder->bucket, "The bucket whose policy it is");

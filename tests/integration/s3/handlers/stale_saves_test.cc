@@ -331,9 +331,9 @@ TEST(ConsoleSavesTest, EveryMethodThatReplacesAStateTakesTheEditedOne) {
   }
   // These do something to what they name, and carry no values that a page has read. UpdateSettings is
   // used for one switch, so a stale call asks for the state that the store has already.
-  const Strings actions = {"Add",     "Create", "Remove",        "Detach", "Drain",
-                           "Undrain", "Start",  "Stop",          "Invite", "Undelete",
-                           "Rewind",  "Test",   "UpdateSettings"};
+  const Strings actions = {"Add",     "Create", "Remove", "Detach",        "Drain",
+                           "Undrain", "Start",  "Stop",   "Invite",        "Undelete",
+                           "Rewind",  "Test",   "Verify", "UpdateSettings"};
   const std::string text = sources.str();
   int saves = 0;
   for (const admin::Method& method : AllMethods()) {

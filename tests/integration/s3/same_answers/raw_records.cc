@@ -126,6 +126,7 @@ void AddRecordsOfPrograms(TestStore& store, Rng& rng, bool at_limits) {
   RequireOk(s3::RecordBucketDeletion(store.client(), "unused", deleted));
   RequireOk(client::Records(store.client(), "job_reports")
                 .Write("a gateway", {{"problems", Json::array()}}, 0));
+  RequireOk(client::Records(store.client(), "vault_logins").Write("a", {{"until_unix_ms", 1}}, 0));
   RequireOk(usage::Ledger(store.client(), nullptr).BeginHour(absl::Now()));
 }
 

@@ -163,7 +163,7 @@ TEST_F(DocumentTest, BadSettingsAreRefused) {
       {"name: b, lifecycle: [{prefix: a}]", "at least one action"},
       {"name: b, lifecycle: [{prefix: ~, expire_days: 1}]", "lacks a value"},
       {"name: b, lifecycle: [{id: a, expire_days: 1}, {id: a, expire_days: 2}]", "unique"},
-      {"name: b, colour: red", "the fields are name, fork_of, "}};
+      {"name: b, colour: red", "the fields are name, protection, fork_of, "}};
   for (const auto& [fields, problem] : cases) {
     EXPECT_THAT(ErrorOf("buckets:\n- {" + fields + "}"),
                 ::testing::AllOf(StartsWith("f:2: "), HasSubstr(problem)));

@@ -361,7 +361,7 @@ TEST(CliOptionsTest, HelpAndVersionSucceed) {
   EXPECT_THAT(help.text, HasSubstr("Examples:"));
   EXPECT_THAT(help.text, HasSubstr("127.0.0.1:7400"));
   EXPECT_THAT(ParseCli({"put", "--help"}).text, HasSubstr("--replicas"));
-  EXPECT_THAT(ParseCli({"--version"}).text, HasSubstr("ballast 1."));
+  EXPECT_THAT(ParseCli({"--version"}).text, HasSubstr("ballast 2."));
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "services/chunkserver/store/stored_index.h"
 #include "common/env/files/file_system.h"
 #include "services/chunkserver/core/bandwidth_limiter.h"
-#include "services/chunkserver/store/stored_index.h"
 
 #include <atomic>
 #include <set>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballast/objects/encrypting_path.h"
+#include "programs/ballast/objects/cluster_objects.h"
 
 #include <grpcpp/channel.h>
 #include <grpcpp/grpcpp.h>
@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,12 +18,18 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "catalog/buckets/buckets.h"
+#include "catalog/buckets/views.h"
 #include "catalog/objects/ciphertext_entries.h"
 #include "catalog/objects/object_facts.h"
+#include "catalog/protocol/version_ids.h"
 #include "client/health/findings.h"
 #include "client/object/object_lister.h"
+#include "client/object/uploads.h"
+#include "client/object/versions.h"
 #include "common/base/byte_units.h"
+#include "common/base/check.h"
 #include "common/base/printable.h"
+#include "common/cli/command_line.h"
 #include "common/env/clock.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/status_bridge.h"
@@ -32,7 +39,9 @@
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/object_call_names.h"
 #include "programs/ballast/command.h"
+#include "programs/ballast/objects/s3_names.h"
 #include "programs/ballast/output/text_output.h"
+#include "protos/admin_s3.pb.h"
 #include "protos/object_service.pb.h"
 
 namespace ballast::client {
@@ -46,8 +55,9 @@ class ObjectServiceClient {
 
   // The result has only the generation, the size and the CRC32C.
   absl::StatusOr<PutResult> Put(const std::string& key, Source& source, const PutOptions& put);
-  // Reads this generation of an object.
-  absl::StatusOr<GetResult> Get(const v1::ObjectInfo& object, Sink& sink, const GetOptions& get);
+  // Reads this generation of an object. `key` differs from the object's if it names a view.
+  absl::StatusOr<GetResult> Get(const std::string& key, const v1::ObjectInfo& object, Sink& sink,
+                                const GetOptions& get);
 
  private:
   absl::StatusOr<std::shared_ptr<grpc::Channel>> FindServer();
@@ -222,18 +232,16 @@ absl::StatusOr<PutResult> ObjectServiceClient::Put(const std::string& key, Sourc
   return result;
 }
 
-absl::StatusOr<GetResult> ObjectServiceClient::Get(const v1::ObjectInfo& object, Sink& sink,
+absl::StatusOr<GetResult> ObjectServiceClient::Get(const std::string& key,
+                                                   const v1::ObjectInfo& object, Sink& sink,
                                                    const GetOptions& get) {
   MetadataPairs metadata = {{kCrc32cMetadata, kCrc32cOptional}};
   if (get.version_id.has_value())
     metadata.emplace_back(kVersionIdMetadata, VersionIdText(*get.version_id));
   v1::objects::GetRequest request;
-  request.set_key(object.key());
+  request.set_key(key);
   request.set_if_generation_match(object.generation());
-  if (!command_.view.empty()) {
-    metadata.emplace_back(kViewMetadata, "1");
-    request.mutable_key()->replace(0, object.key().find('/'), command_.view);
-  }
+  if (key != object.key()) metadata.emplace_back(kViewMetadata, "1");
   const uint64_t size = object.size_bytes();
   const uint64_t length =
       std::min(get.length_bytes.value_or(size), size - std::min(size, get.offset_bytes));
@@ -266,12 +274,119 @@ absl::StatusOr<GetResult> ObjectServiceClient::Get(const v1::ObjectInfo& object,
   return result;
 }
 
-constexpr int kRewriteAttemptsMax = 10;
-
-class EncryptingPath final : public ObjectPath {
+class ClusterUpload final : public Upload {
  public:
-  explicit EncryptingPath(Command& command)
-      : client_(*command.client), buckets_(client_, &command.cancel), service_(command) {}
+  ClusterUpload(Uploads& uploads, std::string key, const PutOptions& put, uint64_t id)
+      : uploads_(uploads),
+        key_(std::move(key)),
+        put_{.if_generation_match = put.if_generation_match, .cancel = put.cancel},
+        id_(id) {}
+
+  std::string id() const override { return absl::StrCat(id_); }
+
+  absl::StatusOr<std::map<uint32_t, StoredPart>> Parts() override {
+    std::map<uint32_t, StoredPart> parts;
+    for (bool more = true; more;) {
+      const uint32_t after = parts.empty() ? 0 : parts.rbegin()->first;
+      ASSIGN_OR_RETURN(const auto page,
+                       uploads_.ListParts(key_, id_, after, kListPageMax, put_.cancel));
+      for (const v1::PartInfo& part : page.parts()) parts[part.part_number()] = PartOf(part);
+      more = page.more();
+    }
+    return parts;
+  }
+
+  absl::StatusOr<StoredPart> PutPart(uint32_t number, Source& source) override {
+    ASSIGN_OR_RETURN(const v1::PartInfo part, uploads_.PutPart(key_, id_, number, source, put_));
+    return PartOf(part);
+  }
+
+  absl::StatusOr<PutResult> Complete(const std::vector<StoredPart>& parts) override {
+    std::vector<uint64_t> ids;
+    for (const StoredPart& part : parts) CHECK(ParseNumber(part.id, &ids.emplace_back()));
+    ASSIGN_OR_RETURN(const auto done, uploads_.Complete(key_, id_, ids, put_));
+    return PutResult{.generation = done.generation(),
+                     .size_bytes = done.size_bytes(),
+                     .crc32c = {done.crc32c()},
+                     .version_id = done.version_id()};
+  }
+
+  absl::Status Abort() override { return uploads_.Abort(id_, put_.cancel); }
+
+ private:
+  static StoredPart PartOf(const v1::PartInfo& part) {
+    return {part.size_bytes(), {part.crc32c()}, absl::StrCat(part.part_id())};
+  }
+
+  Uploads& uploads_;
+  const std::string key_;
+  const PutOptions put_;
+  const uint64_t id_;
+};
+
+constexpr int kRewriteAttemptsMax = 10;
+// A smaller file is stored again in about a second.
+constexpr uint64_t kWholeFileBytesMax = MiB(256);
+
+class ClusterObjects final : public ObjectPath {
+ public:
+  explicit ClusterObjects(Command& command)
+      : command_(command),
+        client_(*command.client),
+        buckets_(client_, &command.cancel),
+        service_(command) {}
+
+  absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key) override {
+    ASSIGN_OR_RETURN(v1::ObjectInfo object, StatStored(key));
+    return AsPlaintext(std::move(object));
+  }
+
+  absl::Status List(const ListQuery& query, VisitPage visit) override {
+    return ListAtCluster(command_, query, visit);
+  }
+
+  absl::StatusOr<std::vector<std::string>> Buckets() override {
+    ASSIGN_OR_RETURN(const auto listed,
+                     command_.Call<api::ListBucketsResponse>(api::ListBucketsRequest()));
+    std::vector<std::string> names;
+    for (const auto& bucket : listed.buckets()) names.push_back(bucket.name());
+    return names;
+  }
+
+  std::vector<Removed> Remove(absl::Span<const Removal> removals) override {
+    const CliOptions& options = command_.options;
+    std::vector<Deletion> deletions;
+    for (const Removal& removal : removals) {
+      deletions.push_back({.key = removal.key,
+                           .version_id = removal.version_id.empty()
+                                             ? std::nullopt
+                                             : s3::ReadVersionId(removal.version_id),
+                           .if_generation_match = removal.generation,
+                           .bypass_governance = options.bypass_governance,
+                           .no_grace = options.now});
+      CHECK(removal.version_id.empty() || deletions.back().version_id.has_value());
+    }
+    return Versions(client_, &command_.cancel).DeleteAll(deletions);
+  }
+
+  uint64_t PartBytes(const std::string& key, uint64_t size_bytes) override {
+    if (size_bytes <= kWholeFileBytesMax || command_.options.verb == "put" ||
+        Encrypts(key).value_or(true)) {
+      return 0;
+    }
+    return kChunkBytesMax * CeilDiv(size_bytes, kChunkBytesMax * kUploadPartsMax);
+  }
+
+  absl::StatusOr<std::unique_ptr<Upload>> OpenUpload(const std::string& key, const PutOptions& put,
+                                                     const std::string& id) override {
+    uint64_t number = 0;
+    if (!ParseNumber(id, &number)) {
+      const UploadOptions upload{
+          .replicas = put.replicas, .metadata = put.metadata, .cancel = put.cancel};
+      ASSIGN_OR_RETURN(number, client_.uploads().Begin(key, upload));
+    }
+    return std::make_unique<ClusterUpload>(client_.uploads(), key, put, number);
+  }
 
   absl::StatusOr<PutResult> Put(const std::string& key, Source& source,
                                 const PutOptions& put) override {
@@ -295,24 +410,29 @@ class EncryptingPath final : public ObjectPath {
   absl::StatusOr<GetResult> Get(const std::string& key, Sink& sink,
                                 const GetOptions& get) override {
     std::optional<v1::ObjectInfo> encrypted;
+    const StoredKey stored = StoredKeyOf(command_, key);
     GetOptions direct = get;
+    direct.as_of = stored.as_of;
     direct.choose_range = [&](const v1::ObjectInfo& object) -> absl::StatusOr<ByteRange> {
       if (!s3::IsEncrypted(object)) return ByteRange{get.offset_bytes, get.length_bytes};
       encrypted = object;
       return absl::FailedPreconditionError("the object is encrypted");
     };
-    absl::StatusOr<GetResult> result = client_.Get(key, sink, direct);
-    return encrypted.has_value() ? service_.Get(Shown(*encrypted), sink, get) : result;
+    absl::StatusOr<GetResult> result = client_.Get(stored.key, sink, direct);
+    return encrypted.has_value() ? service_.Get(key, AsPlaintext(*encrypted), sink, get) : result;
   }
 
-  absl::StatusOr<CopyResult> Copy(const std::string& source, const std::string& target,
+  absl::StatusOr<CopyResult> Copy(const std::string& source, uint64_t /*size_bytes*/,
+                                  const std::string& /*etag*/, const std::string& target,
                                   const CopyOptions& copy) override {
     ASSIGN_OR_RETURN(const bool encrypts, Encrypts(target));
-    if (!encrypts) return client_.Copy(source, target, copy);
+    const bool is_view = StoredKeyOf(command_, source).as_of.has_value();
+    if (!encrypts && !is_view) return client_.Copy(source, target, copy);
     for (int attempt = 1;; ++attempt) {
-      ASSIGN_OR_RETURN(const v1::ObjectInfo object, client_.Stat(source, copy.cancel));
-      if (s3::IsEncrypted(object)) return client_.Copy(source, target, copy);
-      absl::StatusOr<CopyResult> result = CopyPlaintext(object, target, copy);
+      ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatStored(source));
+      if (s3::IsEncrypted(object) && !is_view) return client_.Copy(source, target, copy);
+      absl::StatusOr<CopyResult> result =
+          Rewrite(object, target, copy, source == target, encrypts && !s3::IsEncrypted(object));
       if (source != target || ReasonOf(result.status()) != v1::REASON_GENERATION_MISMATCH ||
           copy.if_generation_match.value_or(object.generation()) != object.generation() ||
           attempt == kRewriteAttemptsMax) {
@@ -321,20 +441,19 @@ class EncryptingPath final : public ObjectPath {
     }
   }
 
-  v1::ObjectInfo Shown(const v1::ObjectInfo& stored) const override {
-    v1::ObjectInfo shown = stored;
-    shown.set_size_bytes(s3::PlainSizeOf(stored));
-    shown.set_crc32c(s3::PlainCrc32cOf(stored).value_or(0));
-    return shown;
+ private:
+  absl::StatusOr<v1::ObjectInfo> StatStored(const std::string& key) {
+    const StoredKey stored = StoredKeyOf(command_, key);
+    return Versions(client_, &command_.cancel)
+        .Stat(stored.key, command_.options.version_id, stored.as_of);
   }
 
- private:
-  absl::StatusOr<CopyResult> CopyPlaintext(const v1::ObjectInfo& object, const std::string& target,
-                                           const CopyOptions& copy) {
+  absl::StatusOr<CopyResult> Rewrite(const v1::ObjectInfo& object, const std::string& target,
+                                     const CopyOptions& copy, bool in_place, bool encrypts) {
     PutOptions put;
     put.replicas = copy.replicas;
     put.if_generation_match = copy.if_generation_match;
-    if (object.key() == target) {
+    if (in_place) {
       // The ACL and the tags change without a new generation.
       put.if_generation_match = copy.if_generation_match.value_or(object.generation());
       put.new_version.emplace().set_if_metadata_checksum(MetadataChecksum(object.metadata()));
@@ -345,10 +464,11 @@ class EncryptingPath final : public ObjectPath {
       const std::string& name = entry.name();
       const bool of_parts = name == s3::kPartsName || name == s3::kPartSizesName ||
                             name == s3::kPartChecksumsName || name == s3::kUploadName;
-      if (!of_parts) put.metadata.emplace_back(name, entry.value());
+      if (!of_parts || !encrypts) put.metadata.emplace_back(name, entry.value());
     }
     ASSIGN_OR_RETURN(const auto content, client_.OpenSource(object, {}, copy.cancel));
-    ASSIGN_OR_RETURN(const PutResult stored, Put(target, *content, put));
+    ASSIGN_OR_RETURN(const PutResult stored,
+                     encrypts ? Put(target, *content, put) : client_.Put(target, *content, put));
     return CopyResult{object.generation(), stored};
   }
 
@@ -360,6 +480,7 @@ class EncryptingPath final : public ObjectPath {
     return !bucket.encryption.empty();
   }
 
+  Command& command_;
   Client& client_;
   s3::Buckets buckets_;
   ObjectServiceClient service_;
@@ -367,8 +488,27 @@ class EncryptingPath final : public ObjectPath {
 
 }  // namespace
 
-std::shared_ptr<ObjectPath> MakeEncryptingPath(Command& command) {
-  return std::make_shared<EncryptingPath>(command);
+std::shared_ptr<ObjectPath> MakeClusterObjects(Command& command) {
+  return std::make_shared<ClusterObjects>(command);
+}
+
+absl::Status ResolveViews(Command& command, CliOptions& options) {
+  const std::vector<std::string*> urls = S3UrlsIn(options);
+  RemoveS3Schemes(options);
+  s3::Buckets buckets(*command.client);
+  for (const std::string* const key : urls) {
+    const std::string name = key->substr(0, key->find('/'));
+    const absl::StatusOr<s3::Bucket> record = buckets.FindRecord(name, s3::Freshness::kRecent);
+    if (record.ok() ? record->view.empty() : !s3::ParseViewName(name).has_value()) continue;
+    if (key == &options.target_key || options.verb == "put" || options.verb == "rm" ||
+        options.verb == "mv" || options.verb == "replicas") {
+      return absl::FailedPreconditionError(absl::StrCat("'", name, "' is a read-only view"));
+    }
+    ASSIGN_OR_RETURN(const s3::Bucket source,
+                     s3::FindReadable(buckets, name, s3::Freshness::kCurrent));
+    command.views[name] = {source.name, s3::AsOfOf(source)};
+  }
+  return absl::OkStatus();
 }
 
 absl::Status RunEncryptionApply(Command& command) {
@@ -383,7 +523,6 @@ absl::Status RunEncryptionApply(Command& command) {
         absl::StrCat("the bucket has no default encryption; run 'ballast bucket encryption ",
                      bucket.name, " on'"));
   }
-  EncryptingPath path(command);
   ObjectLister lister =
       command.client->Lister({bucket.name + "/", "", "", kListPageMax, &command.cancel});
   uint64_t encrypted = 0;
@@ -394,7 +533,7 @@ absl::Status RunEncryptionApply(Command& command) {
       if (s3::IsEncrypted(object)) continue;
       const CopyOptions copy{object.explicit_replicas() ? object.wanted_replicas() : 0,
                              object.generation(), &command.cancel};
-      absl::Status status = path.Copy(object.key(), object.key(), copy).status();
+      absl::Status status = command.objects->Copy(object.key(), 0, "", object.key(), copy).status();
       const v1::Reason reason = ReasonOf(status);
       if (status.ok()) {
         ++encrypted;

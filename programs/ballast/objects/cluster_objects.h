@@ -9,7 +9,13 @@ namespace ballast::client {
 
 // Passes encrypted objects, and new objects of encrypted buckets, through a server's object service,
 // because only servers have the keys. The command has a client, and outlives the result.
-std::shared_ptr<ObjectPath> MakeEncryptingPath(Command& command);
+std::shared_ptr<ObjectPath> MakeClusterObjects(Command& command);
+
+// Its List.
+absl::Status ListAtCluster(Command& command, const ListQuery& query, VisitPage visit);
+
+// Notes in `command` which arguments of the form s3://NAME/... name a view, and removes the scheme.
+absl::Status ResolveViews(Command& command, CliOptions& options);
 
 // `ballast encryption apply`, for the bucket options.key.
 absl::Status RunEncryptionApply(Command& command);

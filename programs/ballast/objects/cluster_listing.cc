@@ -1,25 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballast/objects/listing.h"
-
-#include <unistd.h>
-
 #include <algorithm>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "client/object/object_lister.h"
 #include "client/object/versions.h"
-#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/objects/key.h"
-#include "programs/ballast/objects/object_path.h"
-#include "programs/ballast/output/json_output.h"
-#include "programs/ballast/output/text_output.h"
+#include "programs/ballast/objects/cluster_objects.h"
+#include "programs/ballast/objects/s3_names.h"
 #include "protos/admin_s3.pb.h"
 
 namespace ballast::client {
@@ -27,35 +21,37 @@ namespace {
 
 // A master adds what a fork inherits only to a listing inside the fork. So each fork that a wider
 // listing passes is listed by itself. Returns their `FORK/`.
-absl::StatusOr<std::set<std::string>> ForksPassed(Command& command) {
-  const CliOptions& options = command.options;
+absl::StatusOr<std::set<std::string>> ForksPassed(Command& command, const std::string& prefix) {
   std::set<std::string> forks;
-  if (absl::StrContains(options.prefix, '/')) return forks;
+  if (absl::StrContains(prefix, '/')) return forks;
   ASSIGN_OR_RETURN(const auto listed,
                    command.Call<api::ListBucketsResponse>(api::ListBucketsRequest()));
   for (const auto& bucket : listed.buckets()) {
-    if (bucket.has_fork() && bucket.name().starts_with(options.prefix)) {
+    if (bucket.has_fork() && absl::StartsWith(bucket.name(), prefix))
       forks.insert(bucket.name() + "/");
-    }
   }
   return forks;
 }
 
 class Listing {
  public:
-  explicit Listing(Command& command) : command_(command), options_(command.options) {}
+  Listing(Command& command, const ListQuery& query, VisitPage visit)
+      : command_(command), query_(query), visit_(visit) {}
 
   absl::Status Run() {
-    ASSIGN_OR_RETURN(forks_, ForksPassed(command_));
-    auto next = forks_.begin();
-    RETURN_IF_ERROR(Walk(options_.prefix, [&](v1::ObjectInfo& entry) -> absl::Status {
-      for (; next != forks_.end() && *next <= entry.key(); ++next) RETURN_IF_ERROR(AddFork(*next));
-      const bool was_listed = next != forks_.begin() && entry.key().starts_with(*std::prev(next));
+    if (stored_.as_of.has_value() && query_.versions)
+      return absl::InvalidArgumentError("a view has one version of each key; omit --versions");
+    ASSIGN_OR_RETURN(const std::set<std::string> forks, ForksPassed(command_, stored_.key));
+    auto next = forks.begin();
+    RETURN_IF_ERROR(Walk(stored_.key, [&](v1::ObjectInfo& entry) -> absl::Status {
+      for (; next != forks.end() && *next <= entry.key(); ++next) RETURN_IF_ERROR(AddFork(*next));
+      const bool was_listed =
+          next != forks.begin() && absl::StartsWith(entry.key(), *std::prev(next));
       if (!was_listed) Add(entry);
       return absl::OkStatus();
     }));
-    for (; next != forks_.end(); ++next) RETURN_IF_ERROR(AddFork(*next));
-    return Flush();
+    for (; next != forks.end(); ++next) RETURN_IF_ERROR(AddFork(*next));
+    return absl::OkStatus();
   }
 
  private:
@@ -63,15 +59,15 @@ class Listing {
 
   // Visits the entries with `prefix`, until the limit is reached or `*done` is set.
   absl::Status Walk(const std::string& prefix, Visitor visit, const bool* done = nullptr) {
-    ListOptions list{prefix, options_.start_after, options_.delimiter};
-    list.as_of = command_.as_of;
+    ListOptions list{prefix, start_after_, query_.delimiter};
+    list.as_of = stored_.as_of;
     list.cancel = &command_.cancel;
     ObjectLister lister = command_.client->Lister(list);
     std::optional<uint64_t> after;
     for (bool more = true; more && left_ > 0 && (done == nullptr || !*done);) {
       list.limit = std::min<uint64_t>(left_, kListPageMax);
       ListResult page;
-      if (options_.versions) {
+      if (query_.versions) {
         ASSIGN_OR_RETURN(page, Versions(*command_.client, &command_.cancel).List(list, after));
       } else {
         ASSIGN_OR_RETURN(page.objects, lister.Next(list.limit));
@@ -82,15 +78,15 @@ class Listing {
         after = entry.generation();
         RETURN_IF_ERROR(visit(entry));
       }
-      RETURN_IF_ERROR(Flush());
+      RETURN_IF_ERROR(visit_(std::exchange(shown_, {})));
       more = page.more;
     }
     return absl::OkStatus();
   }
 
   absl::Status AddFork(const std::string& fork) {
-    const std::string& delimiter = options_.delimiter;
-    const size_t at = delimiter.empty() ? fork.npos : fork.find(delimiter, options_.prefix.size());
+    const std::string& delimiter = query_.delimiter;
+    const size_t at = delimiter.empty() ? fork.npos : fork.find(delimiter, query_.prefix.size());
     bool is_folder_seen = false;
     const auto visit = [&](v1::ObjectInfo& entry) {
       is_folder_seen = at != fork.npos;
@@ -106,46 +102,31 @@ class Listing {
   }
 
   void Add(v1::ObjectInfo& entry) {
-    if (left_ == 0 || (IsReservedKey(entry.key()) && !IsReservedKey(options_.prefix))) return;
+    if (left_ == 0 || (IsReservedKey(entry.key()) && !IsReservedKey(query_.prefix))) return;
     if (entry.is_folder()) {
       if (entry.key() <= last_folder_) return;
       last_folder_ = entry.key();
     }
     --left_;
-    if (!command_.view.empty()) {
-      entry.mutable_key()->replace(0, entry.key().find('/'), command_.view);
-    }
-    const v1::ObjectInfo shown = command_.objects->Shown(entry);
-    if (options_.null) {
-      text_.append(shown.key()).push_back('\0');
-    } else if (options_.json) {
-      absl::StrAppend(&text_, ObjectJson(shown), "\n");
-    } else if (options_.versions) {
-      text_ += VersionLine(shown);
-    } else if (options_.long_form) {
-      text_ += ObjectLine(shown, quote_(shown.key()));
-    } else {
-      absl::StrAppend(&text_, quote_(shown.key()), "\n");
-    }
-  }
-
-  absl::Status Flush() {
-    const std::string text = std::exchange(text_, "");
-    return options_.null ? PrintBytes(text) : Print(text);
+    if (stored_.as_of.has_value())
+      entry.mutable_key()->replace(0, stored_.key.size(), query_.prefix);
+    shown_.push_back(AsPlaintext(std::move(entry)));
   }
 
   Command& command_;
-  const CliOptions& options_;
-  // What is copied from a terminal goes into a shell; what a program reads is lines.
-  decltype(&ShellWord) const quote_ = ::isatty(STDOUT_FILENO) != 0 ? ShellWord : PrintableKey;
-  uint64_t left_ = options_.limit == 0 ? UINT64_MAX : options_.limit;
-  std::set<std::string> forks_;
-  std::string last_folder_ = options_.start_after;
-  std::string text_;
+  const ListQuery& query_;
+  const VisitPage visit_;
+  const StoredKey stored_ = StoredKeyOf(command_, query_.prefix);
+  const std::string start_after_ = StoredKeyOf(command_, query_.start_after).key;
+  uint64_t left_ = query_.limit;
+  std::string last_folder_ = start_after_;
+  std::vector<v1::ObjectInfo> shown_;
 };
 
 }  // namespace
 
-absl::Status RunLs(Command& command) { return Listing(command).Run(); }
+absl::Status ListAtCluster(Command& command, const ListQuery& query, VisitPage visit) {
+  return Listing(command, query, visit).Run();
+}
 
 }  // namespace ballast::client

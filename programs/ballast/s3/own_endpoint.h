@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "programs/ballast/command.h"
+#include "replication/transfer/remote_store.h"
+
+// For a subcommand that runs at the cluster, and needs the S3 endpoint.
+
+namespace ballast::s3 {
+
+// If the store on this machine serves HTTPS, replaces the default URL with its own, and trusts its authority.
+absl::Status FollowHttps(client::Command& command, importer::StoreOptions& store);
+
+inline constexpr char kDefaultEndpointUrl[] = "http://127.0.0.1:9000";
+
+// Sets temporary credentials with all rights. They are derived from an existing key and are not stored.
+absl::Status StartSession(client::Client& client, absl::Duration lifetime,
+                          importer::StoreOptions& store);
+
+}  // namespace ballast::s3
