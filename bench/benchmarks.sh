@@ -118,6 +118,12 @@ bench_features() {
   run_script s3/features.py "$@"
 }
 
+bench_files() {
+  install_minio
+  build_unless_given ballast ballastd
+  run_script clients/files.py "$@"
+}
+
 bench_forks() {
   unpack_wrk
   build_unless_given ballast ballastd
