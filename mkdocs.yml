@@ -31,6 +31,7 @@ nav:
       - start/import.md
   - Use S3:
       - s3/README.md
+      - s3/files.md
       - s3/applications.md
       - s3/buckets.md
       - s3/versioning.md
