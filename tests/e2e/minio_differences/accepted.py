@@ -161,7 +161,8 @@ def is_empty_prefix(d):
         return d.minio.get("ListBucketResult/IsTruncated") == "true"
     deletes = any(step.operation.startswith("DeleteObject") for step in d.steps)
     repeats = "marker" in values(d.step) and values(d.step).get("delimiter") != "/"
-    return (deletes or repeats) and d.step.operation in ("ListObjects", "ListObjectsV2") and d.fact != "outcome" and any(
+    is_listing = d.step.operation in ("ListObjects", "ListObjectsV2") and d.fact != "outcome"
+    return (deletes or repeats) and is_listing and any(
         "CommonPrefixes" in name and value not in d.ballast.values() for name, value in d.minio.items())
 
 
