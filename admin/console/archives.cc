@@ -11,6 +11,7 @@
 #include "admin/console/object_headers.h"
 #include "admin/console/routes.h"
 #include "admin/console/zip_writer.h"
+#include "catalog/objects/object_facts.h"
 #include "catalog/protocol/target.h"
 #include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/xml.h"
@@ -131,10 +132,8 @@ class Archives::Download {
       if (!std::exchange(begun, true)) {
         // A directory cannot have content, and no key has this character.
         if (name.empty() || (absl::EndsWith(name, "/") && !data.empty())) name += '\0';
-        absl::Time modified;
-        absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", response->FindHeader("Last-Modified"),
-                        &modified, nullptr);
-        RETURN_IF_ERROR(zip_.Begin(name, modified));
+        const auto modified = ParseHttpDate(response->FindHeader("Last-Modified"));
+        RETURN_IF_ERROR(zip_.Begin(name, modified.value_or(absl::UnixEpoch())));
       }
       return data.empty() ? absl::OkStatus() : zip_.Write(data);
     };
