@@ -240,34 +240,32 @@ absl::Status HealthChecks::Respond(HealthRoute route, const Query& query, Respon
   response.AddHeader("Cache-Control", "no-store");
   response.AddHeader("Content-Type", "text/plain");
   response.AddHeader("Vary", "Origin");
+  const auto [status, problem] = Check(route, query);
   if (route == HealthRoute::kWrite || route == HealthRoute::kRead) {
     response.AddHeader("X-Minio-Storage-Class-Defaults", "false");
     const absl::MutexLock lock(&mu_);
     response.AddHeader(route == HealthRoute::kRead ? "X-Minio-Read-Quorum" : "X-Minio-Write-Quorum",
                        absl::StrCat(route == HealthRoute::kRead ? 1 : last_.min_replicas));
   }
-  if (route == HealthRoute::kLive) {
-    return response.Send(200);
-  }
+  return response.Send(status, problem);
+}
+
+std::pair<int, std::string> HealthChecks::Check(HealthRoute route, const Query& query) {
+  if (route == HealthRoute::kLive) return {200, ""};
   if (query.Get("maintenance") == "true") {
     const absl::string_view obstacle =
         stop_checks_ != nullptr ? stop_checks_->StopProblem()
                                 : "this check cannot confirm that the node may be stopped";
-    if (!obstacle.empty()) return response.Send(412, absl::StrCat(obstacle, "\n"));
+    if (!obstacle.empty()) return {412, absl::StrCat(obstacle, "\n")};
   }
   if (query.Get("gate") == "true" && stop_checks_ != nullptr) {
     const absl::string_view obstacle = stop_checks_->GateProblem();
-    if (!obstacle.empty()) return response.Send(503, absl::StrCat(obstacle, "\n"));
+    if (!obstacle.empty()) return {503, absl::StrCat(obstacle, "\n")};
     // An election or a slow leader would fail the probe on all nodes together.
-    if (route == HealthRoute::kReady && !stop_checks_->LacksLeader()) return response.Send(200);
+    if (route == HealthRoute::kReady && !stop_checks_->LacksLeader()) return {200, ""};
   }
-  const Observation seen = Recent();
-  if (route == HealthRoute::kWrite) {
-    response.RemoveHeader("X-Minio-Write-Quorum");
-    response.AddHeader("X-Minio-Write-Quorum", absl::StrCat(seen.min_replicas));
-  }
-  const absl::string_view problem = Problem(route, seen);
-  return response.Send(problem.empty() ? 200 : 503, problem);
+  const std::string problem(Problem(route, Recent()));
+  return {problem.empty() ? 200 : 503, problem};
 }
 
 absl::string_view HealthChecks::Problem(HealthRoute route, const Observation& seen) {

@@ -5,6 +5,8 @@
 #include <memory>
 #include <optional>
 
+#include <string>
+#include <utility>
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
@@ -51,6 +53,8 @@ class HealthChecks {
     uint32_t min_replicas = 0;  // 0: no shard controller has responded yet
   };
 
+  // The HTTP status and the body.
+  std::pair<int, std::string> Check(HealthRoute route, const Query& query);
   // Why the check fails; empty if it passes.
   static absl::string_view Problem(HealthRoute route, const Observation& seen);
   Observation Recent();

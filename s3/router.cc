@@ -62,9 +62,9 @@ struct Router::Exchange {
   ObjectName name = {};
   Query query = {};
   ErrorFormat format = ErrorFormat::kS3;
-  std::string detail = "";  // for the logs
-  bool of_application =
-      false;  // it comes from a client of S3 that is not one of Ballast's programs
+  std::string detail = "";      // for the logs
+  bool of_application = false;  // from a client of S3 that is not one of Ballast's programs
+  absl::StatusOr<bool> expects_minio = false;  // as in Call
   const Dialect* dialect = &Dialect::Amazon();
   std::vector<HeaderField> signed_headers = {};  // those of `request`, if others were dropped
   // Set by Admit.
@@ -223,7 +223,7 @@ void Router::Handle(const Request& request, Response& response) {
   if ((of_metrics || IsAdminRequest(request)) && !of_website &&
       BucketOfHost(host, options_.domains).empty()) {
     response.AddHeader("x-amz-id-2", NextRequestId());
-    if (ReplacesMinio()) AddHeadersOfMinio(response);
+    if (ReplacesMinio().value_or(false)) AddHeadersOfMinio(response);
     response.AddHeader("Vary", "Origin");
     const Handler* const admin = of_metrics ? metrics_ : admin_;
     return admin != nullptr ? HandleDocument(request, response, *admin)
@@ -245,11 +245,11 @@ void Router::HandleAs(const std::string& access_key_id, const Request& request,
   Run(request, &caller, /*of_website=*/false, response);
 }
 
-bool Router::ReplacesMinio() {
+absl::StatusOr<bool> Router::ReplacesMinio() {
   if (const std::optional<bool> known = replaces_minio_) return *known;
-  const absl::StatusOr<bool> read = buckets_.ReplacesMinio();
+  absl::StatusOr<bool> read = buckets_.ReplacesMinio();
   if (read.ok()) replaces_minio_ = *read;
-  return read.value_or(false);
+  return read;
 }
 
 // Some apply to the whole host, so no single bucket decides on them.
@@ -401,7 +401,8 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   }
   if (!of_console) {
     exchange.of_application = !IsSentByBallast(request);  // whose keys must stay as they are
-    const bool as_minio = exchange.of_application && ReplacesMinio();
+    if (exchange.of_application) exchange.expects_minio = ReplacesMinio();
+    const bool as_minio = exchange.expects_minio.value_or(false);
     if (as_minio) exchange.dialect = &Dialect::Minio();
     const auto cors = AddCorsHeaders(exchange);
     if (as_minio) AddHeadersOfMinio(exchange.response);
@@ -608,6 +609,7 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
             .sts_parameters = exchange.format == ErrorFormat::kSts ? &exchange.query : nullptr};
   call.throttle = exchange.throttle;
   call.dialect = exchange.dialect;
+  call.expects_minio = exchange.expects_minio;
   // Policies can depend on what the bodies of these operations say.
   const bool by_body = operation.subresource == "delete" ||
                        (operation.method == "PUT" && (operation.subresource == "retention" ||

@@ -97,8 +97,8 @@ class Router {
            Response& response);
   absl::Status DispatchWebsite(Exchange& exchange);
   absl::Status Dispatch(Exchange& exchange);
-  // As Buckets::ReplacesMinio, which changes only with a start. False while it cannot be read.
-  bool ReplacesMinio();
+  // As Buckets::ReplacesMinio, which changes only with a start. It is read until that succeeds.
+  absl::StatusOr<bool> ReplacesMinio();
   void AddHeadersOfMinio(Response& response);
   absl::StatusOr<Caller> Authenticate(Exchange& exchange);
   absl::Status AdmitTrace(Exchange& exchange);

@@ -67,6 +67,8 @@ struct Call {
   std::map<uint64_t, std::string> kept_ids = {};  // see kept_ids.h
 
   const Dialect* dialect = &Dialect::Amazon();
+  // Whether it comes from an application, to the S3 port of a store that replaces MinIO.
+  absl::StatusOr<bool> expects_minio = false;
 
   // For work that a lookup has shown; see AdmissionTicket::Enter.
   absl::Status AwaitTurn(const Work& work) const {

@@ -18,7 +18,6 @@
 #include "catalog/policy/clients.h"
 #include "catalog/policy/grants.h"
 #include "catalog/protocol/errors.h"
-#include "catalog/records/records.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -66,6 +65,11 @@ iam::Decision EvaluateFor(const Call& call, iam::AccessRequest request) {
     call.response.RemoveHeader(name);
   }
   return of_browser;
+}
+
+// This shows what the caller means, and gives no right: whoever may set an ACL may set a policy.
+absl::StatusOr<bool> ExpectsMinio(const Call& call) {
+  return call.principal.is_store() || call.principal.minio_rules ? call.expects_minio : false;
 }
 
 // Checksums, the ETag and the sizes of parts take the rest of what an object can hold.
@@ -470,26 +474,6 @@ bool IsCallersBucket(const Call& call, const Bucket& bucket) {
   }
   return false;
 }
-
-namespace {
-
-// This shows what the caller means, and gives no right: whoever may set an ACL may set a policy.
-bool IsFromBallast(const Call& call) {
-  const Request& request = call.received;
-  // The console, the object service and the admin methods pass on requests without a signature.
-  const bool is_signed = call.file != nullptr || call.caller.signature_v2 ||
-                         absl::StartsWith(request.Get("authorization"), "AWS") ||
-                         absl::StrContains(request.target, "X-Amz-Signature=");
-  return !is_signed || IsSentByBallast(request);
-}
-
-absl::StatusOr<bool> ExpectsMinio(const Call& call) {
-  if ((!call.principal.is_store() && !call.principal.minio_rules) || IsFromBallast(call))
-    return false;
-  return call.buckets.ReplacesMinio();
-}
-
-}  // namespace
 
 absl::StatusOr<std::optional<RequestedAcl>> InitialAcl(const Call& call) {
   const auto acl = ParseAclHeaders(call.request);

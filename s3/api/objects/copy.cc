@@ -92,10 +92,8 @@ absl::Status ExplainMissingSource(Call& call, const CopySource& source,
     return WithCause(MakeError(kInvalidRequest, "the source of a copy must not be a delete marker"),
                      "source is a marker");
   }
-  const bool names_object = *source.version_id == 0 && source.bucket.versioning.empty() &&
-                            !call.dialect->null_is_a_version;
-  return names_object ? ToS3(status)
-                      : MakeError(kNoSuchVersion, "the version of the source does not exist");
+  if (NamesObjectItself(call, source.bucket, *source.version_id)) return ToS3(status);
+  return MakeError(kNoSuchVersion, "the version of the source does not exist");
 }
 
 absl::StatusOr<FoundSource> FindSource(Call& call, const CopySource& source) {

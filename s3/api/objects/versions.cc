@@ -53,9 +53,8 @@ absl::Status ExplainMissing(Call& call, const absl::Status& status) {
     call.response.AddHeader("Allow", "DELETE");
     return MakeError(kMethodNotAllowed, "the version is a delete marker");
   }
-  const bool names_object =
-      *call.version_id() == 0 && call.bucket.versioning.empty() && !call.dialect->null_is_a_version;
-  return names_object ? status : MakeError(kNoSuchVersion, "the version does not exist");
+  if (NamesObjectItself(call, call.bucket, *call.version_id())) return status;
+  return MakeError(kNoSuchVersion, "the version does not exist");
 }
 
 absl::StatusOr<v1::ObjectInfo> StatTarget(Call& call) {

@@ -10,6 +10,10 @@
 
 namespace ballast::s3 {
 
+// Whether the id stands for the object itself, so that its absence is NoSuchKey.
+inline bool NamesObjectItself(const Call& call, const Bucket& bucket, uint64_t version_id) {
+  return version_id == 0 && bucket.versioning.empty() && !call.dialect->null_is_a_version;
+}
 // Turns the failed lookup of the request's object into NoSuchVersion, or MethodNotAllowed for the id of a
 // delete marker, and adds the marker's headers. Returns any other status unchanged.
 absl::Status ExplainMissing(Call& call, const absl::Status& status);
