@@ -175,7 +175,8 @@ MetricsApi::MetricsApi(Service& service, client::Client& client, int port, bool 
       }) {
   if (service.router().options().bucket_metrics) metrics::ExportBucketMetrics();
   source_.emplace([this](metrics::Samples& samples) {
-    buckets_.Refresh(absl::ZeroDuration());
+    // A later scrape has the measurement that an earlier one has started.
+    buckets_.Refresh(was_scraped_.exchange(true) ? absl::ZeroDuration() : kMeasurementWait);
     buckets_.AddTo(samples);
   });
 }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include <atomic>
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
@@ -43,6 +44,7 @@ class MetricsApi {
   // When a token was last accepted from an address, by the hash of both. Keys cannot be read during
   // an outage, which is when alerts need the health of the store.
   std::map<std::string, SteadyTime> scrapers_ ABSL_GUARDED_BY(mu_);
+  std::atomic<bool> was_scraped_ = false;
   client::Cancellation stop_;
   metrics::Sampler buckets_;
   metrics::Sampler store_;

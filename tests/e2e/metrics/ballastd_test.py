@@ -74,6 +74,14 @@ class BallastdMetricsTest(DiskCase):
         self.until(lambda own: abs(own.sum("process_open_fds") - len(os.listdir(f"/proc/{self.process.pid}/fd"))) <= 5)
         self.stop()
 
+    def test_the_first_scrape_has_the_gauges_of_buckets(self):
+        self.serve([self.scratch / "disk"], "--bucket-metrics")
+        self.client.create_bucket(Bucket="files")
+        self.put("key", bytes(100))
+        scrape = Scrape(self.metrics)
+        self.assertEqual(scrape.values("ballast_bucket_objects", bucket="files"), [1])
+        self.assertEqual(scrape.values("ballast_bucket_size_bytes", bucket="files"), [100])
+
     def test_requests_are_counted_without_their_names(self):
         self.serve(self.paths(2))
         self.client.create_bucket(Bucket="files")
