@@ -155,7 +155,7 @@ std::vector<Row> MakeRows() {
        .subresource = "website",
        .root = "WebsiteConfiguration",
        .missing = kNoSuchWebsite,
-       .check = [](const Bucket& bucket, Node) { return ParseWebsite(bucket.website).status(); },
+       .check = [](const Bucket&, Node root) { return ParseWebsiteRoot(root).status(); },
        .undo = kRestored,
        .standby = kAtOnce,
        .replication = kByStandby,

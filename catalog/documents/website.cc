@@ -99,6 +99,10 @@ std::optional<Redirect> Website::FindRedirect(absl::string_view key, int error_s
 absl::StatusOr<Website> ParseWebsite(absl::string_view xml) {
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const pugi::xml_node root, ParseRoot(document, xml, "WebsiteConfiguration"));
+  return ParseWebsiteRoot(root);
+}
+
+absl::StatusOr<Website> ParseWebsiteRoot(pugi::xml_node root) {
   if (root.child("RedirectAllRequestsTo")) return ParseRedirectAll(root);
   RETURN_IF_ERROR(CheckChildren(root, {"IndexDocument/", "ErrorDocument/", "RoutingRules/"}));
   RETURN_IF_ERROR(CheckChildren(root.child("IndexDocument"), {"Suffix"}));

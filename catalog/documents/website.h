@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <pugixml.hpp>
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 
@@ -43,5 +44,6 @@ struct Website {
 
 // MalformedXML, InvalidArgument, InvalidRequest.
 absl::StatusOr<Website> ParseWebsite(absl::string_view xml);
+absl::StatusOr<Website> ParseWebsiteRoot(pugi::xml_node root);
 
 }  // namespace ballast::s3

@@ -75,11 +75,15 @@ absl::StatusOr<std::string> ReadDocument(Call& call, size_t bytes_max) {
   return ReadAll(*payload, bytes_max, bytes);
 }
 
-absl::StatusOr<std::string> ReadXml(Call& call, pugi::xml_document& document, const char* root,
-                                    bool optional) {
+absl::StatusOr<pugi::xml_document> ReadXml(Call& call, const char* root, bool optional) {
   ASSIGN_OR_RETURN(const std::string text, ReadDocument(call, kXmlBytesMax));
-  if (optional && absl::StripAsciiWhitespace(text).empty()) return "";
-  return ParseXml(text, document, root);
+  if (optional && absl::StripAsciiWhitespace(text).empty()) return pugi::xml_document();
+  return ParseXml(text, root);
+}
+
+absl::StatusOr<std::string> ReadXmlText(Call& call, const char* root) {
+  ASSIGN_OR_RETURN(const pugi::xml_document document, ReadXml(call, root));
+  return ToText(document);
 }
 
 absl::StatusOr<pugi::xml_node> ReadXmlList(Call& call, XmlList& list, const char* root) {
@@ -90,14 +94,14 @@ absl::StatusOr<pugi::xml_node> ReadXmlList(Call& call, XmlList& list, const char
   return list.document.document_element();
 }
 
-absl::StatusOr<std::string> ParseXml(absl::string_view text, pugi::xml_document& document,
-                                     const char* root) {
+absl::StatusOr<pugi::xml_document> ParseXml(absl::string_view text, const char* root) {
   RETURN_IF_ERROR(CheckNodeCount(text));
+  pugi::xml_document document;
   RETURN_IF_ERROR(ParseRoot(document, text, root).status());
   RETURN_IF_ERROR(CheckDocumentUtf8(document));
   // Escaping can make it several times as long.
   if (TextBytesOf(document) > kXmlBytesMax) return DocumentTooLarge(kXmlBytesMax);
-  return ToText(document);
+  return document;
 }
 
 absl::Status SendXml(Call& call, const std::string& text, int status) {

@@ -100,10 +100,11 @@ absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call);
 
 // Reads and verifies a body that is parsed. EntityTooLarge, if possible before it is read.
 absl::StatusOr<std::string> ReadDocument(Call& call, size_t bytes_max);
-// Reads and verifies a body that is an XML document with this root. Returns its text in normal form.
-// With `optional`, an empty body leaves `document` empty. MalformedXML.
-absl::StatusOr<std::string> ReadXml(Call& call, pugi::xml_document& document, const char* root,
-                                    bool optional = false);
+// Reads and verifies a body that is an XML document with this root. With `optional`, an empty body
+// gives an empty document. MalformedXML.
+absl::StatusOr<pugi::xml_document> ReadXml(Call& call, const char* root, bool optional = false);
+// Only its text in normal form, for a handler that parses it again: a request is charged for one tree.
+absl::StatusOr<std::string> ReadXmlText(Call& call, const char* root);
 // For a list of keys or parts, which may be longer and has no normal form.
 struct XmlList {
   std::string text;  // the document points into it
@@ -111,8 +112,7 @@ struct XmlList {
 };
 absl::StatusOr<pugi::xml_node> ReadXmlList(Call& call, XmlList& list, const char* root);
 // As ReadXml, for text that has been read.
-absl::StatusOr<std::string> ParseXml(absl::string_view text, pugi::xml_document& document,
-                                     const char* root);
+absl::StatusOr<pugi::xml_document> ParseXml(absl::string_view text, const char* root);
 absl::Status SendXml(Call& call, const std::string& text, int status = 200);
 
 // A setting that the request's bucket keeps as an XML document.

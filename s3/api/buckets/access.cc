@@ -22,8 +22,8 @@ namespace {
 absl::StatusOr<std::vector<RequestedAcl>> ReadAcls(Call& call) {
   std::vector<RequestedAcl> acls;
   ASSIGN_OR_RETURN(const std::optional<RequestedAcl> by_headers, ParseAclHeaders(call.request));
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "AccessControlPolicy", by_headers.has_value()).status());
+  ASSIGN_OR_RETURN(const auto document,
+                   ReadXml(call, "AccessControlPolicy", by_headers.has_value()));
   if (document.document_element()) {
     ASSIGN_OR_RETURN(acls.emplace_back(), ParseAclDocument(document.document_element()));
   }
@@ -184,8 +184,7 @@ absl::Status GetOwnershipControls(Call& call) {
 }
 
 absl::Status PutOwnershipControls(Call& call) {
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "OwnershipControls").status());
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "OwnershipControls"));
   ASSIGN_OR_RETURN(const std::string name, ParseOwnershipControls(document.document_element()));
   return ChangeAccess(call, 200, [&](Bucket& bucket) { return SetOwnership(bucket, name); });
 }
@@ -195,8 +194,7 @@ absl::Status DeleteOwnershipControls(Call& call) {
 }
 
 absl::Status PutPublicAccessBlock(Call& call) {
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "PublicAccessBlockConfiguration").status());
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "PublicAccessBlockConfiguration"));
   ASSIGN_OR_RETURN(const auto block, ParsePublicAccessBlock(document.document_element()));
   return SetAccess(call, 200, &Bucket::public_access_block, PublicAccessBlockDocument(block));
 }

@@ -30,8 +30,8 @@ namespace {
 // The tags of a CreateBucketConfiguration, as the bucket stores them. There is one region, so every
 // LocationConstraint is accepted.
 absl::StatusOr<std::string> ReadBucketConfiguration(Call& call) {
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "CreateBucketConfiguration", /*optional=*/true).status());
+  ASSIGN_OR_RETURN(const auto document,
+                   ReadXml(call, "CreateBucketConfiguration", /*optional=*/true));
   const pugi::xml_node root = document.document_element();
   if (root.child("Location") || root.child("Bucket")) {
     return MakeError(kNotImplemented, "directory buckets are not supported");
@@ -184,8 +184,7 @@ absl::Status GetBucketSetting(Call& call) {
 
 absl::Status PutBucketSetting(Call& call) {
   const setting::Row& row = setting::RowOf(call.subresource);
-  pugi::xml_document document;
-  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, row.root));
+  ASSIGN_OR_RETURN(const std::string text, ReadXmlText(call, row.root));
   RETURN_IF_ERROR(call.buckets.TryChange(call.name.bucket, [&](Bucket& bucket) {
     RETURN_IF_ERROR(CheckEdited(call, bucket));
     bucket.*row.text() = text;
@@ -211,13 +210,12 @@ absl::Status GetBucketLifecycle(Call& call) {
 }
 
 absl::Status PutBucketLifecycle(Call& call) {
-  pugi::xml_document document;
-  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "LifecycleConfiguration"));
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "LifecycleConfiguration"));
   const pugi::xml_node root = document.document_element();
   const absl::Status valid = CheckLifecycle(root, call.bucket.lifecycle);
   RETURN_IF_ERROR(root.child("Rule") ? valid : WithCause(valid, "no rule"));
   AddTransitionMinimum(call, call.arguments.Text(param::kTransitionMinimum));
-  return StoreLifecycle(call, text, 200);
+  return StoreLifecycle(call, ToText(document), 200);
 }
 
 absl::Status DeleteBucketLifecycle(Call& call) { return StoreLifecycle(call, "", 204); }
@@ -276,8 +274,7 @@ absl::Status GetBucketVersioning(Call& call) {
 }
 
 absl::Status PutBucketVersioning(Call& call) {
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "VersioningConfiguration").status());
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "VersioningConfiguration"));
   ASSIGN_OR_RETURN(const std::string status, ParseVersioning(document.document_element()));
   if (status.empty()) return call.response.Send(200);
   RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&](Bucket& bucket) {
@@ -303,8 +300,7 @@ absl::Status GetObjectLockConfiguration(Call& call) {
 }
 
 absl::Status PutObjectLockConfiguration(Call& call) {
-  pugi::xml_document document;
-  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "ObjectLockConfiguration"));
+  ASSIGN_OR_RETURN(const std::string text, ReadXmlText(call, "ObjectLockConfiguration"));
   RETURN_IF_ERROR(RulesOf(kVersioningEnabled, text).status());
   RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&](Bucket& bucket) {
     RETURN_IF_ERROR(CheckEdited(call, bucket));
@@ -329,8 +325,7 @@ absl::Status GetObjectRetention(Call& call) {
 }
 
 absl::Status PutObjectRetention(Call& call) {
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "Retention").status());
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "Retention"));
   const pugi::xml_node root = document.document_element();
   RETURN_IF_ERROR(CheckChildren(root, {"Mode", "RetainUntilDate"}));
   v1::ObjectLock lock;
@@ -350,8 +345,7 @@ absl::Status GetObjectLegalHold(Call& call) {
 }
 
 absl::Status PutObjectLegalHold(Call& call) {
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "LegalHold").status());
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "LegalHold"));
   RETURN_IF_ERROR(CheckChildren(document.document_element(), {"Status"}));
   const std::string status = TextOf(document.document_element(), "Status");
   if (status != "ON" && status != "OFF")

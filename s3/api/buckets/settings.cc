@@ -82,8 +82,7 @@ absl::Status GetBucketNotification(Call& call) {
 }
 
 absl::Status PutBucketNotification(Call& call) {
-  pugi::xml_document document;
-  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "NotificationConfiguration"));
+  ASSIGN_OR_RETURN(const std::string text, ReadXmlText(call, "NotificationConfiguration"));
   ASSIGN_OR_RETURN(const v1::Notifications notifications, ParseNotifications(text));
   if (notifications.subscriptions().empty()) {
     ASSIGN_OR_RETURN(const Bucket current, call.buckets.FindCurrent(call.name.bucket));
@@ -150,8 +149,7 @@ absl::Status GetBucketReplication(Call& call) {
 }
 
 absl::Status PutBucketReplication(Call& call) {
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "ReplicationConfiguration").status());
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "ReplicationConfiguration"));
   RETURN_IF_ERROR(StoreReplicationDocument(call, document.document_element()));
   return call.response.Send(200);
 }

@@ -15,6 +15,7 @@
 #include "catalog/keys/envelope.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
+#include "catalog/protocol/xml.h"
 #include "client/master/cache_age.h"
 #include "common/base/byte_units.h"
 #include "common/base/json_syntax.h"
@@ -297,10 +298,9 @@ absl::Status CheckUploadEncryption(const Call& call, const v1::UploadInfo& uploa
 }
 
 absl::Status PutBucketEncryption(Call& call) {
-  pugi::xml_document document;
-  ASSIGN_OR_RETURN(const std::string text,
-                   ReadXml(call, document, "ServerSideEncryptionConfiguration"));
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "ServerSideEncryptionConfiguration"));
   RETURN_IF_ERROR(CheckEncryptionSetting(document.document_element()));
+  const std::string text = ToText(document);
   // Without a key, the default would make every write to the bucket fail.
   absl::Status usable =
       DataKeyOfSetting(call.encryption.ring(), EncryptionSetting::Load(text)).status();

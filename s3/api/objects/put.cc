@@ -166,8 +166,7 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
   if (const absl::string_view field = call.arguments.Text(param::kFormTagging); !field.empty()) {
     if (!tags.empty())
       return MakeError(kInvalidArgument, "give tagging or x-amz-tagging, not both");
-    pugi::xml_document document;
-    RETURN_IF_ERROR(ParseXml(field, document, "Tagging").status());
+    ASSIGN_OR_RETURN(const auto document, ParseXml(field, "Tagging"));
     ASSIGN_OR_RETURN(tags, ParseTagging(document.document_element(), kObjectTagsMax));
   }
   const std::string encoded = EncodeTags(tags);

@@ -174,8 +174,7 @@ absl::StatusOr<std::optional<v1::NewVersion>> KeptNewVersion(const v1::UploadInf
 namespace {
 
 absl::StatusOr<Tags> ReadTags(Call& call, size_t count_max) {
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "Tagging").status());
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "Tagging"));
   return ParseTagging(document.document_element(), count_max);
 }
 
@@ -207,8 +206,7 @@ absl::Status RestoreObject(Call& call) {
   if (!object.ok() && call.bucket.versioning.empty())
     return WithCause(object.status(), "unversioned");
   RETURN_IF_ERROR(object.status());
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "RestoreRequest").status());
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "RestoreRequest"));
   const absl::string_view name = StorageClassOf(*object);
   if (name == "GLACIER" || name == "DEEP_ARCHIVE") return call.response.Send(200);
   return MakeError({"InvalidObjectState", 403}, "the object is not in an archive's storage class");
