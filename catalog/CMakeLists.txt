@@ -29,7 +29,7 @@ if(BALLAST_GRPC)
       config/destinations.cc config/origins.cc config/overload.cc config/standby_role.cc config/stored_config.cc
       config/webhooks.cc
       keys/auto_encryption.cc keys/key_files.cc keys/key_ring_store.cc keys/missing_keys.cc
-      keys/vault/keys.cc keys/vault/probe.cc keys/vault/settings.cc keys/vault/refused_logins.cc keys/vault/transit.cc
+      keys/vault/keys.cc keys/vault/probe.cc keys/vault/settings.cc keys/vault/transit.cc
       keys/vault/vault_wrapping.cc
       objects/expiry_planner.cc objects/replicas.cc
       objects/restore_planners.cc objects/unbucketed_objects.cc

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "catalog/keys/vault/probe.h"
-#include "catalog/keys/vault/refused_logins.h"
 #include "catalog/records/sealing_keys.h"
 #include "catalog/records/storage.h"
 #include "client/object/chunk_buffer.h"
@@ -110,7 +109,6 @@ void PrepareClient(client::ClientOptions& options) {
 struct Endpoint::State {
   State(const EndpointOptions& options_in, client::Client& client)
       : options(options_in),
-        vault_logins(client),
         migration(client),
         buckets(client),
         notifier(client, options.region),
@@ -144,7 +142,6 @@ struct Endpoint::State {
   }
 
   const EndpointOptions options;
-  const vault::SharedLogins vault_logins;
   std::vector<std::unique_ptr<RequestLog>> logs;
   TrafficHistory traffic;
   std::optional<RequestMetrics> request_metrics;

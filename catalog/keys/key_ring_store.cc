@@ -39,10 +39,11 @@ absl::Status RingContended() {
 }
 
 std::shared_ptr<vault::Keys> VaultKeysOfStore(client::Client& client) {
-  return std::make_shared<vault::Keys>([&client]() -> vault::Keys::Entries {
+  const auto load = [&client]() -> vault::Keys::Entries {
     ASSIGN_OR_RETURN(const config::Stored stored, config::Read(client));
     return vault::EntriesOf(stored.Effective(), stored.authorities);
-  });
+  };
+  return std::make_shared<vault::Keys>(load, &client);
 }
 
 }  // namespace

@@ -611,7 +611,7 @@ absl::StatusOr<std::vector<std::string>> ProbeEntry(Call& call, const config::St
   const config::Settings all = config::Overlay(stored.settings, VariablesOf(call, stored));
   if (config::IsEntryOf(entry, config::kVault)) {
     ASSIGN_OR_RETURN(const auto vault, s3::vault::SettingsOf(all, entry, stored.authorities));
-    return s3::vault::Probe(vault, &call.cancel);
+    return s3::vault::Probe(call.client, vault, &call.cancel);
   }
   if (config::IsEntryOf(entry, config::kLdap)) {
     ASSIGN_OR_RETURN(const auto directory, s3::ldap::SettingsOf(all, entry, stored.authorities));

@@ -43,8 +43,9 @@ std::string StoredKey::Noun() const {
 }
 
 struct Keys::Server {
-  Server(const Settings& settings, const std::atomic<bool>& cancelled)
-      : transit(settings, [&cancelled] { return cancelled.load(); }), gate(settings.entry) {}
+  Server(const Settings& settings, client::Client* client, const std::atomic<bool>& cancelled)
+      : transit(settings, client, [&cancelled] { return cancelled.load(); }),
+        gate(settings.entry) {}
 
   Transit transit;
   Gate gate;
@@ -63,7 +64,8 @@ void Keys::Install(const std::vector<Settings>& entries) const {
   for (const Settings& entry : entries) {
     const auto same = absl::c_find_if(
         servers_, [&](const auto& one) { return one->transit.settings() == entry; });
-    servers.push_back(same != servers_.end() ? *same : std::make_shared<Server>(entry, cancelled_));
+    servers.push_back(
+        same != servers_.end() ? *same : std::make_shared<Server>(entry, client_, cancelled_));
   }
   if (servers == servers_) return;
   servers_ = std::move(servers);

@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "catalog/keys/envelope.h"
 #include "catalog/keys/vault/settings.h"
+#include "client/public/client.h"
 #include "common/base/steady_time.h"
 #include "common/env/steady_condition.h"
 
@@ -66,8 +67,9 @@ class Keys final : public crypto::KeyService {
  public:
   using Entries = absl::StatusOr<std::vector<Settings>>;
 
-  // `load` is called on demand, and its result is used for a second.
-  explicit Keys(std::function<Entries()> load) : load_(std::move(load)) {}
+  // `load` is called on demand, and its result is used for a second. `client` is as for Transit.
+  explicit Keys(std::function<Entries()> load, client::Client* client = nullptr)
+      : load_(std::move(load)), client_(client) {}
 
   // Replaces the loader, unless `entries` is empty.
   void Configure(const std::vector<Settings>& entries);
@@ -112,6 +114,7 @@ class Keys final : public crypto::KeyService {
   absl::StatusOr<crypto::Key> Open(const StoredKey& stored) const;
 
   const std::function<Entries()> load_;
+  client::Client* const client_;
   std::atomic<bool> cancelled_ = false;
   mutable std::atomic<bool> had_lease_ = false;
   mutable absl::Mutex mu_;

@@ -39,9 +39,9 @@ config::Settings VaultEntries(config::Settings settings) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<std::string>> Probe(const Settings& settings,
+absl::StatusOr<std::vector<std::string>> Probe(client::Client& client, const Settings& settings,
                                                client::Cancellation* cancel) {
-  Transit transit(settings, [cancel] { return cancel != nullptr && cancel->cancelled(); });
+  Transit transit(settings, &client, [cancel] { return cancel != nullptr && cancel->cancelled(); });
   std::vector<std::string> verified = {"logged in to Vault"};
   if (absl::StartsWith(settings.endpoint, "http://")) verified.back() += ", without TLS";
   for (const std::string& key : settings.KeyNames()) {
@@ -64,8 +64,8 @@ absl::Status CheckChange(client::Client& client, const config::Settings& before,
   const std::vector<Settings> old_entries = EntriesOf(before, authorities);
   const std::vector<Settings> new_entries = EntriesOf(after, authorities);
   ASSIGN_OR_RETURN(const auto stored, KeyRingStore(client, "").KeysInVault(cancel));
-  Keys old_keys([&] { return old_entries; });
-  Keys new_keys([&] { return new_entries; });
+  Keys old_keys([&] { return old_entries; }, &client);
+  Keys new_keys([&] { return new_entries; }, &client);
   const client::Cancellation::Hook hook(cancel, [&] {
     old_keys.Cancel();
     new_keys.Cancel();

@@ -15,7 +15,7 @@
 namespace ballast::s3::vault {
 
 // Logs in and uses each key. Returns what was verified. Fails as Transit.
-absl::StatusOr<std::vector<std::string>> Probe(const Settings& settings,
+absl::StatusOr<std::vector<std::string>> Probe(client::Client& client, const Settings& settings,
                                                client::Cancellation* cancel);
 
 // FAILED_PRECONDITION if a stored key would be unreadable under `after`. Both settings include the

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
@@ -21,11 +20,14 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
-#include "catalog/keys/vault/refused_logins.h"
 #include "catalog/keys/vault/settings.h"
 #include "catalog/protocol/curl_handles.h"
 #include "catalog/protocol/url.h"
 #include "catalog/records/envelope.h"
+#include "catalog/records/records.h"
+#include "client/master/metadata_client.h"
+#include "client/master/retry_loop.h"
+#include "client/master/writer_scope.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
@@ -33,43 +35,22 @@
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"
 #include "common/env/files/system_authorities.h"
-
-namespace ballast::s3 {
-class CurlConnections;
-}
+#include "common/security/crypto.h"
+#include "common/types/error.h"
 
 namespace ballast::s3::vault {
-
-// Sends requests to one server, and keeps a connection open. It follows no redirect. Thread-safe.
-class Http {
- public:
-  struct Response {
-    int status = 0;
-    std::string body;
-  };
-
-  // `settings` outlives it.
-  Http(const Settings& settings, std::function<bool()> cancelled);
-  ~Http();
-
-  // `path` follows "/v1/". It is a GET if `body` is empty. UNAVAILABLE without a complete response.
-  absl::StatusOr<Response> Send(const std::string& path, const std::string& token,
-                                const std::string& body);
-
- private:
-  absl::StatusOr<Response> SendOn(CurlConnections& connections, const std::string& path,
-                                  const std::string& token, const std::string& body);
-
-  const Settings& settings_;
-  const std::function<bool()> cancelled_;
-  absl::Mutex mu_;
-  std::unique_ptr<CurlConnections> idle_ ABSL_GUARDED_BY(mu_);
-};
 
 namespace {
 
 constexpr int kRequestTimeoutMs = 5000;
 constexpr int kCancelCheckMs = 50;
+
+constexpr absl::Duration kLoginPauseMax = absl::Minutes(1);
+constexpr absl::Duration kUnrenewablePause = absl::Minutes(5);
+constexpr absl::Duration kInvalidSecretPause = absl::Minutes(16);
+constexpr absl::Duration kLoginClaim = absl::Seconds(6);  // longer than a request to Vault
+constexpr absl::Duration kLoginRecordWait = absl::Seconds(1);
+constexpr absl::Duration kLoginClaimPoll = absl::Milliseconds(50);
 
 constexpr char kAppRolePayload[] = "ballast/approle-refusal";
 
@@ -128,29 +109,82 @@ std::string TransportProblem(CURLcode code) {
   }
 }
 
+SteadyTime RenewalTime(const Reply& reply, SteadyTime now) {
+  return now + (reply.lease > absl::ZeroDuration() ? reply.lease / 3 : kUnrenewablePause);
+}
+
+// A key with derivation requires a context, and the others ignore it.
+Fields LabelFields(absl::string_view label) {
+  return {{"associated_data", absl::Base64Escape(label)}, {"context", absl::Base64Escape(label)}};
+}
+
+// Vault locks an AppRole for all of its users after five invalid secrets that are under 15 minutes apart.
+// So a secret is tried by one machine at a time, and after a refusal by none for 16 minutes, unless
+// the store's records are unavailable.
+//
+// `login` has all that identifies the attempt. `attempt` returns Vault's text if it finds the secret invalid.
+// Returns that text, also without calling `attempt`.
+// The record is {"until_unix_ms": N} during an attempt, and also has "refusal" after one that failed.
+std::optional<std::string> TryShared(client::Client& client, const std::string& login,
+                                     absl::FunctionRef<std::optional<std::string>()> attempt) {
+  const client::RetryScope briefly(client.metadata().limits(), kLoginRecordWait);
+  const client::WriterScope writer(v1::WRITER_STORE);
+  const client::Records records(client, "vault_logins");
+  const std::string name = absl::BytesToHexString(security::HmacSha256(login, "vault login"));
+  const auto until = [](absl::Duration span) {
+    return absl::ToUnixMillis(RealClock().WallNow() + span);
+  };
+  absl::StatusOr<uint64_t> claim;
+  for (const SteadyTime deadline = RealClock().SteadyNow() + kLoginClaim;
+       RealClock().SteadyNow() < deadline;) {
+    const auto stored = records.Read(name).value_or(client::Records::Record());
+    const auto record = nlohmann::json::parse(stored.text, nullptr, /*allow_exceptions=*/false);
+    // A time beyond the pause is from a wrong clock.
+    if (record.contains("until_unix_ms") && record["until_unix_ms"] > until(absl::ZeroDuration()) &&
+        record["until_unix_ms"] < until(2 * kInvalidSecretPause)) {
+      if (record.contains("refusal") && record["refusal"].is_string())
+        return record["refusal"].get<std::string>();
+      client::Cancellation().WaitFor(kLoginClaimPoll);
+      continue;
+    }
+    claim = records.Replace(name, {{"until_unix_ms", until(kLoginClaim)}}, stored.generation);
+    if (ReasonOf(claim.status()) != v1::REASON_GENERATION_MISMATCH) break;
+  }
+  std::optional<std::string> refusal = attempt();
+  if (!claim.ok()) return refusal;
+  (refusal.has_value()
+       ? records.Write(name, {{"until_unix_ms", until(kInvalidSecretPause)}, {"refusal", *refusal}},
+                       *claim)
+       : records.RemoveIf(name, *claim))
+      .IgnoreError();
+  return refusal;
+}
+
 }  // namespace
 
-Http::Http(const Settings& settings, std::function<bool()> cancelled)
-    : settings_(settings), cancelled_(std::move(cancelled)) {}
-Http::~Http() = default;
+Transit::Transit(Settings settings, client::Client* client, std::function<bool()> cancelled)
+    : settings_(std::move(settings)), client_(client), cancelled_(std::move(cancelled)) {}
+Transit::~Transit() = default;
 
-absl::StatusOr<Http::Response> Http::Send(const std::string& path, const std::string& token,
-                                          const std::string& body) {
+absl::StatusOr<Transit::Response> Transit::Fetch(const std::string& path, const std::string& token,
+                                                 const std::string& body) {
   std::unique_ptr<CurlConnections> connections;
   {
     const absl::MutexLock lock(&mu_);
     connections.swap(idle_);
   }
   if (connections == nullptr) connections = std::make_unique<CurlConnections>();
-  absl::StatusOr<Response> response = SendOn(*connections, path, token, body);
+  absl::StatusOr<Response> response = FetchOn(*connections, path, token, body);
   const absl::MutexLock lock(&mu_);
   // After a failure, a new connection may reach another server of Vault's cluster.
   if (response.ok() && response->status < 300) connections.swap(idle_);
   return response;
 }
 
-absl::StatusOr<Http::Response> Http::SendOn(CurlConnections& connections, const std::string& path,
-                                            const std::string& token, const std::string& body) {
+absl::StatusOr<Transit::Response> Transit::FetchOn(CurlConnections& connections,
+                                                   const std::string& path,
+                                                   const std::string& token,
+                                                   const std::string& body) {
   Response response;
   const std::string& endpoint = settings_.endpoint;
   CurlRequest curl(connections, absl::StrCat(endpoint, "/v1/", path), MayUseProxy(endpoint));
@@ -175,77 +209,21 @@ absl::StatusOr<Http::Response> Http::SendOn(CurlConnections& connections, const 
          curl_multi_perform(connections.handle(), &count) == CURLM_OK) {
     if (const CURLMsg* const message = curl_multi_info_read(connections.handle(), &count)) {
       if (const CURLcode code = message->data.result; code != CURLE_OK) {
-        return VaultError(absl::StatusCode::kUnavailable,
-                          absl::StrCat(settings_.entry, ": ", TransportProblem(code)));
+        return Error(absl::StatusCode::kUnavailable, TransportProblem(code));
       }
       response.status = curl.http_status();
       return response;
     }
     curl_multi_poll(connections.handle(), nullptr, 0, kCancelCheckMs, nullptr);
   }
-  return VaultError(absl::StatusCode::kUnavailable,
-                    settings_.entry + ": the request to Vault was cancelled");
+  return Error(absl::StatusCode::kUnavailable, "the request to Vault was cancelled");
 }
 
-// Authenticated requests: holds a token, and replaces it when Vault refuses it. Thread-safe.
-// Failure: UNAVAILABLE and PERMISSION_DENIED, as in Transit.
-class Session {
- public:
-  Session(Settings settings, std::function<bool()> cancelled)
-      : settings_(std::move(settings)), http_(settings_, std::move(cancelled)) {}
-
-  const Settings& settings() const { return settings_; }
-  // A GET if `fields` is absent. The result's status is never 403.
-  absl::StatusOr<Reply> Call(const std::string& path, const std::optional<Fields>& fields);
-  void RenewIfDue();
-  absl::Status CheckToken();
-  // With the entry's name before `text`.
-  absl::Status Error(absl::StatusCode code, absl::string_view text) const;
-
- private:
-  struct Token {
-    std::string value;
-    SteadyTime obtained;
-    SteadyTime renew_at;
-    bool ends = false;  // however often it is renewed, and nothing replaces it
-  };
-  // The last login, if it failed. The same secret is not tried again before `retry_at`.
-  struct Refusal {
-    std::string secret;
-    absl::Status status;
-    absl::Duration pause;
-    SteadyTime retry_at;
-  };
-
-  absl::StatusOr<Reply> Send(const std::string& path, const std::string& token,
-                             const std::optional<Fields>& fields);
-  absl::StatusOr<std::string> ReadSecret() const;
-  absl::StatusOr<Token> CurrentToken();
-  absl::StatusOr<Token> LogIn();
-
-  const Settings settings_;
-  Http http_;
-  absl::Mutex mu_;
-  Token token_ ABSL_GUARDED_BY(mu_);
-  Refusal refusal_ ABSL_GUARDED_BY(mu_);
-};
-
-namespace {
-
-constexpr absl::Duration kLoginPauseMax = absl::Minutes(1);
-constexpr absl::Duration kUnrenewablePause = absl::Minutes(5);
-
-SteadyTime RenewalTime(const Reply& reply, SteadyTime now) {
-  return now + (reply.lease > absl::ZeroDuration() ? reply.lease / 3 : kUnrenewablePause);
-}
-
-}  // namespace
-
-absl::Status Session::Error(absl::StatusCode code, absl::string_view text) const {
+absl::Status Transit::Error(absl::StatusCode code, absl::string_view text) const {
   return VaultError(code, absl::StrCat(settings_.entry, ": ", text));
 }
 
-absl::StatusOr<Reply> Session::Call(const std::string& path, const std::optional<Fields>& fields) {
+absl::StatusOr<Reply> Transit::Call(const std::string& path, const std::optional<Fields>& fields) {
   const SteadyTime start = RealClock().SteadyNow();
   ASSIGN_OR_RETURN(Token token, CurrentToken());
   ASSIGN_OR_RETURN(Reply reply, Send(path, token.value, fields));
@@ -267,7 +245,7 @@ absl::StatusOr<Reply> Session::Call(const std::string& path, const std::optional
                             path, "; check the policy, mount and key_name"));
 }
 
-void Session::RenewIfDue() {
+void Transit::RenewIfDue() {
   const SteadyTime now = RealClock().SteadyNow();
   std::string token;
   {
@@ -286,7 +264,7 @@ void Session::RenewIfDue() {
   token_.ends = self.contains("expire_time") && !self.contains("period");
 }
 
-absl::Status Session::CheckToken() {
+absl::Status Transit::CheckToken() {
   const absl::MutexLock lock(&mu_);
   return token_.ends ? Error(absl::StatusCode::kFailedPrecondition,
                              "the token is not periodic, so Vault will end it; replace it with one "
@@ -295,10 +273,10 @@ absl::Status Session::CheckToken() {
                      : absl::OkStatus();
 }
 
-absl::StatusOr<Reply> Session::Send(const std::string& path, const std::string& token,
+absl::StatusOr<Reply> Transit::Send(const std::string& path, const std::string& token,
                                     const std::optional<Fields>& fields) {
-  ASSIGN_OR_RETURN(const Http::Response response,
-                   http_.Send(path, token, fields.has_value() ? client::RecordText(*fields) : ""));
+  ASSIGN_OR_RETURN(const Response response,
+                   Fetch(path, token, fields.has_value() ? client::RecordText(*fields) : ""));
   std::vector<std::string> secrets = {token};
   for (const auto& [name, value] : fields.value_or(Fields())) {
     if (name != "role") secrets.push_back(value);
@@ -308,7 +286,7 @@ absl::StatusOr<Reply> Session::Send(const std::string& path, const std::string& 
   return Error(reply.status().code(), reply.status().message());
 }
 
-absl::StatusOr<std::string> Session::ReadSecret() const {
+absl::StatusOr<std::string> Transit::ReadSecret() const {
   if (settings_.secret_file.empty()) return settings_.secret;
   const auto text = ReadFile(PosixFileSystem(), settings_.secret_file, KiB(64));
   std::string secret(absl::StripAsciiWhitespace(text.value_or("")));
@@ -319,7 +297,7 @@ absl::StatusOr<std::string> Session::ReadSecret() const {
                             text.ok() ? "it must have one line of text" : text.status().message()));
 }
 
-absl::StatusOr<Session::Token> Session::CurrentToken() {
+absl::StatusOr<Transit::Token> Transit::CurrentToken() {
   if (settings_.login == Settings::Login::kToken) {
     ASSIGN_OR_RETURN(const std::string value, ReadSecret());
     const SteadyTime now = RealClock().SteadyNow();
@@ -334,7 +312,7 @@ absl::StatusOr<Session::Token> Session::CurrentToken() {
   return LogIn();
 }
 
-absl::StatusOr<Session::Token> Session::LogIn() {
+absl::StatusOr<Transit::Token> Transit::LogIn() {
   ASSIGN_OR_RETURN(const std::string secret, ReadSecret());
   const SteadyTime now = RealClock().SteadyNow();
   {
@@ -354,8 +332,9 @@ absl::StatusOr<Session::Token> Session::LogIn() {
     sent = Send(absl::StrCat("auth/", settings_.auth_mount, "/login"), "", fields);
     return sent.ok() && sent->status == 400 ? std::optional(sent->error) : std::nullopt;
   };
-  if (const auto refusal = approle ? TryLogin(login, attempt) : attempt())
-    sent = Reply{.error = *refusal};
+  const std::optional<std::string> invalid =
+      approle && client_ != nullptr ? TryShared(*client_, login, attempt) : attempt();
+  if (invalid.has_value()) sent = Reply{.error = *invalid};
   ASSIGN_OR_RETURN(const Reply reply, sent);
   const absl::MutexLock lock(&mu_);
   if (!reply.token.empty()) {
@@ -365,6 +344,7 @@ absl::StatusOr<Session::Token> Session::LogIn() {
   }
   refusal_.secret = secret;
   refusal_.pause = std::clamp(2 * refusal_.pause, absl::Seconds(1), kLoginPauseMax);
+  if (approle && invalid.has_value()) refusal_.pause = kInvalidSecretPause;
   refusal_.retry_at = now + refusal_.pause;
   refusal_.status = Error(
       absl::StatusCode::kPermissionDenied,
@@ -378,60 +358,42 @@ bool IsAppRoleRefusal(const absl::Status& status) {
   return status.GetPayload(kAppRolePayload).has_value();
 }
 
-namespace {
-
-absl::Status KeyProblem(const Session& session, const std::string& key, absl::string_view problem) {
-  return session.Error(absl::StatusCode::kFailedPrecondition,
-                       absl::StrCat("the transit key '", absl::CEscape(key), "' ", problem));
+absl::Status Transit::KeyProblem(const std::string& key, absl::string_view problem) const {
+  return Error(absl::StatusCode::kFailedPrecondition,
+               absl::StrCat("the transit key '", absl::CEscape(key), "' ", problem));
 }
 
-absl::StatusOr<Reply> CallEngine(Session& session, absl::string_view operation,
-                                 const std::string& key, const std::optional<Fields>& fields) {
-  if (const std::string& problem = session.settings().problem; !problem.empty()) {
+absl::StatusOr<Reply> Transit::CallEngine(absl::string_view operation, const std::string& key,
+                                          const std::optional<Fields>& fields) {
+  if (const std::string& problem = settings_.problem; !problem.empty()) {
     return VaultError(absl::StatusCode::kUnavailable, problem);
   }
-  if (!IsTransitKeyName(key)) return KeyProblem(session, key, "has an invalid name");
-  return session.Call(absl::StrCat(session.settings().mount, "/", operation, "/", key), fields);
+  if (!IsTransitKeyName(key)) return KeyProblem(key, "has an invalid name");
+  return Call(absl::StrCat(settings_.mount, "/", operation, "/", key), fields);
 }
 
-// A key with derivation requires a context, and the others ignore it.
-Fields LabelFields(absl::string_view label) {
-  return {{"associated_data", absl::Base64Escape(label)}, {"context", absl::Base64Escape(label)}};
-}
-
-absl::StatusOr<std::string> DecryptWith(Session& session, const std::string& key, Fields fields,
-                                        const std::string& ciphertext) {
+absl::StatusOr<std::string> Transit::DecryptWith(const std::string& key, Fields fields,
+                                                 const std::string& ciphertext) {
   fields["ciphertext"] = ciphertext;
-  ASSIGN_OR_RETURN(Reply reply, CallEngine(session, "decrypt", key, fields));
+  ASSIGN_OR_RETURN(Reply reply, CallEngine("decrypt", key, fields));
   std::string plain;
   if (reply.data.contains("plaintext") && absl::Base64Unescape(reply.data["plaintext"], &plain)) {
     return plain;
   }
-  return KeyProblem(session, key, absl::StrCat("does not open the stored key (", reply.error, ")"));
+  return KeyProblem(key, absl::StrCat("does not open the stored key (", reply.error, ")"));
 }
 
-}  // namespace
-
-Transit::Transit(Settings settings, std::function<bool()> cancelled)
-    : session_(std::make_unique<Session>(std::move(settings), std::move(cancelled))) {}
-Transit::~Transit() = default;
-
-const Settings& Transit::settings() const { return session_->settings(); }
-void Transit::RenewIfDue() { session_->RenewIfDue(); }
-
-absl::Status Transit::CheckToken() { return session_->CheckToken(); }
-
 absl::Status Transit::CheckKey(const std::string& key) {
-  ASSIGN_OR_RETURN(Reply reply, CallEngine(*session_, "keys", key, std::nullopt));
+  ASSIGN_OR_RETURN(Reply reply, CallEngine("keys", key, std::nullopt));
   if (!reply.ok()) {
-    return KeyProblem(*session_, key,
+    return KeyProblem(key,
                       reply.error.empty()
                           ? "does not exist; create it in Vault, or check key_name and extra_keys"
                           : absl::StrCat("was not found (", reply.error, "); check mount"));
   }
   const std::string& type = reply.data["type"];
   if (absl::EndsWith(type, "-gcm96") || absl::EndsWith(type, "-poly1305")) return absl::OkStatus();
-  return KeyProblem(*session_, key, "must have the type aes256-gcm96 or chacha20-poly1305");
+  return KeyProblem(key, "must have the type aes256-gcm96 or chacha20-poly1305");
 }
 
 absl::StatusOr<std::string> Transit::Encrypt(const std::string& key, absl::string_view label,
@@ -441,31 +403,29 @@ absl::StatusOr<std::string> Transit::Encrypt(const std::string& key, absl::strin
   fields["plaintext"] = absl::Base64Escape(plaintext);
   // Vault reads the type only to create a missing key, and so refuses to do that.
   fields["type"] = "existing";
-  ASSIGN_OR_RETURN(Reply reply, CallEngine(*session_, "encrypt", key, fields));
+  ASSIGN_OR_RETURN(Reply reply, CallEngine("encrypt", key, fields));
   const std::string& ciphertext = reply.data["ciphertext"];
   if (!absl::StartsWith(ciphertext, "vault:") || !absl::c_all_of(ciphertext, absl::ascii_isgraph)) {
-    return KeyProblem(*session_, key, absl::StrCat("does not encrypt (", reply.error, ")"));
+    return KeyProblem(key, absl::StrCat("does not encrypt (", reply.error, ")"));
   }
   ASSIGN_OR_RETURN(const std::string opened, Decrypt(key, label, ciphertext));
-  if (opened != plaintext) return KeyProblem(*session_, key, "does not open its own ciphertext");
+  if (opened != plaintext) return KeyProblem(key, "does not open its own ciphertext");
   // An old server ignores associated data, and would refuse this ciphertext after its upgrade.
   const absl::Status unbound = DecryptWithContext(key, label, ciphertext).status();
   if (absl::IsFailedPrecondition(unbound)) return ciphertext;
   RETURN_IF_ERROR(unbound);
-  return KeyProblem(*session_, key, "ignores associated data; upgrade to Vault 1.13 or later");
+  return KeyProblem(key, "ignores associated data; upgrade to Vault 1.13 or later");
 }
 
 absl::StatusOr<std::string> Transit::Decrypt(const std::string& key, absl::string_view label,
                                              const std::string& ciphertext) {
-  return DecryptWith(*session_, key, LabelFields(label), ciphertext);
+  return DecryptWith(key, LabelFields(label), ciphertext);
 }
 
 absl::StatusOr<std::string> Transit::DecryptWithContext(const std::string& key,
                                                         absl::string_view context,
                                                         const std::string& ciphertext) {
-  Fields fields;
-  fields["context"] = absl::Base64Escape(context);
-  return DecryptWith(*session_, key, std::move(fields), ciphertext);
+  return DecryptWith(key, {{"context", absl::Base64Escape(context)}}, ciphertext);
 }
 
 namespace {

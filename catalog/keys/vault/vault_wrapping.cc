@@ -185,8 +185,8 @@ absl::StatusOr<Vaults> VaultCheck::CurrentVaults(const VaultAccess& access) {
   logins_ = Logins();
   logins_.created = now;
   for (const s3::vault::Settings& entry : entries) {
-    logins_.vaults.push_back(
-        std::make_shared<s3::vault::Transit>(entry, [this] { return cancelled_.load(); }));
+    logins_.vaults.push_back(std::make_shared<s3::vault::Transit>(
+        entry, &client_, [this] { return cancelled_.load(); }));
   }
   logins_.entries = std::move(entries);
   return logins_.vaults;

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "catalog/keys/vault/settings.h"
+#include "client/public/client.h"
 #include "common/base/steady_time.h"
 #include "common/env/files/file_system.h"
 #include "common/security/key_files.h"
@@ -87,8 +88,9 @@ class VaultCheck {
   // Only a login shows that the credentials are still valid, but each leaves a token in Vault. So
   // it logs in again if the last login is `login_age_max` old, or the credentials have changed. A
   // refused login is not repeated for `refusal_pause`, nor sooner than a Transit would.
-  VaultCheck(absl::Duration login_age_max, absl::Duration refusal_pause)
-      : login_age_max_(login_age_max), refusal_pause_(refusal_pause) {}
+  // `client` outlives it.
+  VaultCheck(client::Client& client, absl::Duration login_age_max, absl::Duration refusal_pause)
+      : client_(client), login_age_max_(login_age_max), refusal_pause_(refusal_pause) {}
 
   absl::Status Run(const Needs& needs);
   void Cancel() { cancelled_ = true; }
@@ -104,6 +106,7 @@ class VaultCheck {
 
   absl::StatusOr<Vaults> CurrentVaults(const VaultAccess& access);
 
+  client::Client& client_;
   const absl::Duration login_age_max_;
   const absl::Duration refusal_pause_;
   std::atomic<bool> cancelled_ = false;

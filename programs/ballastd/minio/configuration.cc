@@ -167,9 +167,8 @@ absl::Status ApplyStoredConfiguration(Store& store, Options& options,
   endpoint.process = process;
   process->variables = s3::config::SettingsOfVariables(options.minio_variables);
   process->restart = [arguments = options.arguments,
-                      wrapping = std::make_shared<KeyWrappingWatch>(options)](bool dry_run) {
-    return RequestRestart(arguments, *wrapping, dry_run);
-  };
+                      wrapping = std::make_shared<KeyWrappingWatch>(store.client(), options)](
+                         bool dry_run) { return RequestRestart(arguments, *wrapping, dry_run); };
   process->set_root_access = [&store, user = options.conversion.root_user,
                               own = options.first_key.id](bool on) {
     return ApplyRootAccess(store.client(), {user, own, on, nullptr, "api root_access"}).status();

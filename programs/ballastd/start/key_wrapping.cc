@@ -257,7 +257,8 @@ absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& dir
   return status;
 }
 
-KeyWrappingWatch::KeyWrappingWatch(const Options& options) {
+KeyWrappingWatch::KeyWrappingWatch(client::Client& client, const Options& options)
+    : client_(client) {
   const keys::VaultCheck::Needs needs = VaultNeedsOfStart(options);
   if (needs.origin.empty()) return;
   const absl::Duration interval = WrappingCheckInterval(needs.access);

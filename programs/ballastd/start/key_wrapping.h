@@ -37,15 +37,17 @@ absl::Status SettleKeyWrapping(Store& store, const std::vector<std::string>& dir
 // Thread-safe.
 class KeyWrappingWatch {
  public:
-  explicit KeyWrappingWatch(const Options& options);
+  // `client` outlives it.
+  KeyWrappingWatch(client::Client& client, const Options& options);
   ~KeyWrappingWatch() { periodic_.Cancel(); }
 
   absl::Status CheckStartWith(const Options& next);
 
  private:
-  keys::VaultCheck on_request_{absl::ZeroDuration(), absl::ZeroDuration()};
+  client::Client& client_;
+  keys::VaultCheck on_request_{client_, absl::ZeroDuration(), absl::ZeroDuration()};
   // Pauses long enough for Vault to forget the refusals, to which the job key_service adds its own.
-  keys::VaultCheck periodic_{absl::Hours(24), absl::Hours(1)};
+  keys::VaultCheck periodic_{client_, absl::Hours(24), absl::Hours(1)};
   PeriodicJob job_;
 };
 
