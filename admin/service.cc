@@ -239,7 +239,7 @@ absl::Status Service::Execute(const Method& method, const Requester& requester, 
             .tracer = &router_.tracer()};
   call.reach = reach;
   call.is_brief = requester.is_brief;
-  call.key_ring = &router_.encryption().ring();
+  call.key_ring = &router_.key_ring();
   call.configuration = router_.configuration();
   call.endpoint = &router_.options();
   call.s3_port = router_.port();

@@ -154,8 +154,8 @@ struct Endpoint::State {
   Router router;
   config::Watcher::Subscription ldap_settings;
   Lifecycle lifecycle;
-  KeyCheck key_check{router.encryption().ring()};
-  vault::Refresher vault_job{router.encryption().ring()};
+  KeyCheck key_check{router.key_ring()};
+  vault::Refresher vault_job{router.key_ring()};
   config::Watcher::Subscription vault_settings;
   metrics::Source admission_metrics{[this](metrics::Samples& samples) {
     if (!options.request_metrics) return;

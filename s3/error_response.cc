@@ -45,6 +45,15 @@ constexpr RepeatedParameter kRepeatedParameters[] = {
     {"NoSuchVersion", "VersionId", "versionId"},
 };
 
+std::string WebsiteErrorPage(const S3Error& error, absl::string_view message,
+                             absl::string_view request_id) {
+  const std::string title = absl::StrCat(error.http_status, " ", error.name);
+  return absl::StrCat("<!doctype html>\n<html lang=\"en\">\n<title>", title, "</title>\n<h1>",
+                      title, "</h1>\n<ul>\n<li>Code: ", error.name, "</li>\n<li>Message: ",
+                      absl::StrReplaceAll(message, {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}}),
+                      "</li>\n<li>RequestId: ", request_id, "</li>\n</ul>\n</html>\n");
+}
+
 }  // namespace
 
 absl::Status WithRequestElements(absl::Status error, const Request& request, const ObjectName& name,
@@ -224,15 +233,6 @@ absl::Status ServeWebsitePage(const Request& request, const Bucket& bucket, cons
     if (response.begun()) return sent;
   }
   return location.status();
-}
-
-std::string WebsiteErrorPage(const S3Error& error, absl::string_view message,
-                             absl::string_view request_id) {
-  const std::string title = absl::StrCat(error.http_status, " ", error.name);
-  return absl::StrCat("<!doctype html>\n<html lang=\"en\">\n<title>", title, "</title>\n<h1>",
-                      title, "</h1>\n<ul>\n<li>Code: ", error.name, "</li>\n<li>Message: ",
-                      absl::StrReplaceAll(message, {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}}),
-                      "</li>\n<li>RequestId: ", request_id, "</li>\n</ul>\n</html>\n");
 }
 
 }  // namespace ballast::s3

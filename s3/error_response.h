@@ -39,11 +39,8 @@ absl::StatusOr<ObjectName> ParseWebsiteName(const Request& request, const Endpoi
 using AnonymousRead =
     absl::FunctionRef<absl::Status(const Request&, const std::string& key, Response&)>;
 
-// Sends the page, a redirect or the error document. If it fails, the caller sends WebsiteErrorPage.
+// Sends the page, a redirect or the error document. If it fails, the caller sends the error.
 absl::Status ServeWebsitePage(const Request& request, const Bucket& bucket, const std::string& key,
                               absl::string_view origin, AnonymousRead read, Response& response);
-
-std::string WebsiteErrorPage(const S3Error& error, absl::string_view message,
-                             absl::string_view request_id);
 
 }  // namespace ballast::s3

@@ -352,10 +352,8 @@ absl::StatusOr<bool> Lifecycle::ExpireObjects(Cursor& cursor, const std::string&
     }
     return absl::OkStatus();
   };
-  client::ListOptions options;
-  options.prefix = prefix;
-  options.start_after = cursor.after;
-  options.cancel = &stop_;
+  const client::ListOptions options{
+      .prefix = prefix, .start_after = cursor.after, .cancel = &stop_};
   ASSIGN_OR_RETURN(const client::ListResult page, versions.List(options, cursor.after_id));
   RETURN_IF_ERROR(CheckNoStep(round));
   for (const v1::ObjectInfo& entry : page.objects) planner.Add(entry, due);

@@ -96,7 +96,7 @@ absl::StatusOr<std::string> LocalOperations::Run(const iam::Principal& principal
             .buckets = buckets_,
             .rights = rights_,
             .quotas = quotas_,
-            .encryption = encryption_,
+            .key_ring = key_ring_,
             .options = options_};
   // Without a key, the caller is the store itself, which no policy binds.
   if (!principal.is_store() || !caller.anonymous()) {

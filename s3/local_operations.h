@@ -20,7 +20,7 @@ class LocalOperations {
         buckets_(client),
         rights_(client),
         quotas_(client),
-        encryption_(options_, client) {}
+        key_ring_(client, KeyFilesOf(options_)) {}
 
   // `request` has the method, the headers and the connection. Returns the response's body, or an S3 error.
   // New lifecycle rules keep the bucket's minimum size for transitions, which no document can express.
@@ -29,7 +29,7 @@ class LocalOperations {
                                   const std::string& subresource, const std::string& body);
 
   const EndpointOptions& options() const { return options_; }
-  Encryption& encryption() { return encryption_; }
+  KeyRingStore& key_ring() { return key_ring_; }
 
  private:
   client::Client& client_;
@@ -37,7 +37,7 @@ class LocalOperations {
   Buckets buckets_;
   Rights rights_;
   Quotas quotas_;
-  Encryption encryption_;
+  KeyRingStore key_ring_;
 };
 
 }  // namespace ballast::s3

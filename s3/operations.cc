@@ -29,12 +29,9 @@ Parameters operator+(Parameters first, const Parameters& second) {
 }
 
 // For a setting that cannot be changed here: tools read these before they continue.
-std::function<absl::Status(Call&)> Unset(const char* root, const char* element = nullptr,
-                                         const char* text = nullptr) {
-  pugi::xml_document document;
-  const pugi::xml_node node = AddRoot(document, root);
-  if (element != nullptr) AddText(node, element, text);
-  return [xml = ToText(document)](Call& call) { return SendXml(call, xml); };
+std::function<absl::Status(Call&)> Unset(const char* root, const char* element = "",
+                                         const char* text = "") {
+  return [xml = SimpleDocument(root, element, text)](Call& call) { return SendXml(call, xml); };
 }
 
 Parameters StoredHeaders() {

@@ -208,11 +208,11 @@ Router::Router(const EndpointOptions& options, client::Client& client, Buckets& 
       buckets_(buckets),
       rights_(client),
       quotas_(client),
-      encryption_(options, client),
+      key_ring_(client, KeyFilesOf(options)),
       authenticator_({.allow_v2 = options.allow_v2, .domains = options.domains},
-                     Authenticator::KeyStore{[this](absl::string_view id, absl::string_view token) {
+                     [this](absl::string_view id, absl::string_view token) {
                        return rights_.SecretOf(id, token);
-                     }}),
+                     }),
       health_(client, options.node_id),
       next_request_id_(absl::ToUnixNanos(RealClock().WallNow())) {}
 
@@ -602,7 +602,7 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
             .buckets = buckets_,
             .rights = rights_,
             .quotas = quotas_,
-            .encryption = encryption_,
+            .key_ring = key_ring_,
             .options = options_,
             .file = file,
             .file_limits = {caller.file_bytes_min, caller.file_bytes_max},

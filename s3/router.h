@@ -82,7 +82,7 @@ class Router {
   const RateLimiter& rate_limiter() const { return rate_limiter_; }
   Buckets& buckets() { return buckets_; }
   Rights& rights() { return rights_; }
-  Encryption& encryption() { return encryption_; }
+  KeyRingStore& key_ring() { return key_ring_; }
   HealthChecks& health() { return health_; }
   const EndpointOptions& options() const { return options_; }
   // On which the endpoint listens; 0 until it does.
@@ -123,7 +123,7 @@ class Router {
   Buckets& buckets_;
   Rights rights_;
   Quotas quotas_;
-  Encryption encryption_;
+  KeyRingStore key_ring_;
   Authenticator authenticator_;
   HealthChecks health_;
   Tracer tracer_;

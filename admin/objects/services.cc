@@ -190,8 +190,8 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
   };
   endpoint.router().ServeMetrics(metrics_handler_);
   settings_sender_.emplace(client);
-  replicator_.emplace(client, endpoint.router().encryption().ring());
-  copy_checker_.emplace(client, endpoint.router().encryption().ring());
+  replicator_.emplace(client, endpoint.router().key_ring());
+  copy_checker_.emplace(client, endpoint.router().key_ring());
   replication_metrics_.emplace(client);
   source_reporter_.emplace(client);
   plaintext_scan_.Start({.name = "plaintext_scan",

@@ -270,8 +270,7 @@ absl::StatusOr<uint64_t> Buckets::Count() {
     if (!bucket.ok() || (bucket->view.empty() && bucket->state != Bucket::State::kDeleted)) ++count;
     return true;
   };
-  client::ListOptions all;
-  all.cancel = cancel_;
+  const client::ListOptions all{.cancel = cancel_};
   RETURN_IF_ERROR(client::Records(client_, client::kBucketDirectory).Scan(all, reads, add));
   return count;
 }
@@ -327,8 +326,7 @@ absl::StatusOr<std::vector<Bucket>> Buckets::SelectRecords(bool with_plain, Filt
     buckets.push_back(std::move(bucket));
     return true;
   };
-  client::ListOptions all;
-  all.cancel = cancel_;
+  const client::ListOptions all{.cancel = cancel_};
   RETURN_IF_ERROR(client::Records(client_, client::kBucketDirectory).Scan(all, reads, add));
   return buckets;
 }

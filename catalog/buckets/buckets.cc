@@ -201,9 +201,7 @@ absl::StatusOr<Bucket> Buckets::FindRecord(const std::string& name, Freshness fr
 absl::StatusOr<std::vector<std::string>> Buckets::ListNames() { return ListFirstNames(SIZE_MAX); }
 
 absl::StatusOr<std::vector<std::string>> Buckets::ListFirstNames(size_t count) {
-  client::ListOptions options;
-  options.prefix = KeyOf("");
-  options.cancel = cancel_;
+  const client::ListOptions options{.prefix = KeyOf(""), .cancel = cancel_};
   client::ObjectLister lister = client_.Lister(options);
   std::vector<std::string> names;
   for (bool more = true; more && names.size() < count;) {
@@ -282,9 +280,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh, bool* is_new) 
 }
 
 absl::Status Buckets::CheckEmpty(const std::string& name) {
-  client::ListOptions list;
-  list.prefix = name + "/";
-  list.limit = 1;
+  const client::ListOptions list{.prefix = name + "/", .limit = 1};
   ASSIGN_OR_RETURN(const auto page, client::Versions(client_).List(list));
   return page.objects.empty()
              ? absl::OkStatus()

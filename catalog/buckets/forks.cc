@@ -67,8 +67,6 @@ absl::Status CheckExistedAt(client::Client& client, const Bucket& parent, uint64
 
 }  // namespace
 
-std::string EncodeFork(const Fork& fork) { return ForkToJson(fork).dump(); }
-
 absl::StatusOr<std::optional<Fork>> ForkOf(const Bucket& bucket) {
   if (bucket.fork.empty()) return std::nullopt;
   nlohmann::json stored = nlohmann::json::parse(bucket.fork, nullptr, /*allow_exceptions=*/false);
@@ -121,7 +119,7 @@ absl::StatusOr<Bucket> CreateFork(client::Client& client, Buckets& buckets, Buck
   fresh.encryption = parent.encryption;
   fresh.compression = parent.compression;
   fresh.from_minio = parent.from_minio;
-  fresh.fork = EncodeFork(fork);
+  fresh.fork = ForkToJson(fork).dump();
   absl::StatusOr<Bucket> created = buckets.FindOrCreate(fresh);
   if (created.ok() && created->fork == fresh.fork) return created;
   // After a server's error, the record may still appear.
@@ -140,7 +138,7 @@ absl::Status EndFork(Buckets& buckets, const Bucket& fork, ForkEnd why) {
     if (bucket.created_unix_ms != fork.created_unix_ms)
       return MakeError(kOperationAborted, "the bucket was created again");
     if (bucket.fork.empty()) return absl::OkStatus();
-    bucket.fork = EncodeFork(*ending);
+    bucket.fork = ForkToJson(*ending).dump();
     if (why == ForkEnd::kDeleted) bucket.former_parent = ending->of.bucket;
     return absl::OkStatus();
   });
@@ -191,7 +189,7 @@ absl::Status RecoverForks(client::Client& client, Bucket& bucket) {
     const v1::ForkSource source = DetailOf(listed.status())->fork();
     bucket.versioning = kVersioningEnabled;
     const Fork fork{.of = {source.parent()}, .snapshot_id = source.snapshot_id()};
-    bucket.fork = EncodeFork(fork);
+    bucket.fork = ForkToJson(fork).dump();
     // The parent's record may have been replaced while this one was unreadable.
     const absl::Status named = Buckets(client).TryChange(source.parent(), [&](Bucket& parent) {
       parent.versioning = kVersioningEnabled;

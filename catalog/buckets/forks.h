@@ -25,7 +25,6 @@ struct Fork {
 
 // Absent if the bucket is no fork. DATA_LOSS.
 absl::StatusOr<std::optional<Fork>> ForkOf(const Bucket& bucket);
-std::string EncodeFork(const Fork& fork);
 
 // InvalidBucketState if it is one. `refused` is a clause such as "it has no snapshots".
 absl::Status CheckNoFork(const Bucket& bucket, absl::string_view refused);

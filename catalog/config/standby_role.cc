@@ -136,8 +136,8 @@ absl::Status StoreSourceReport(client::Client& client, SourceReport report) {
   const client::Records records = ReportsOfBucket(client, report.bucket);
   const std::string id = BucketIdOf(report.cluster_id, report.source_bucket);
   for (const std::string& former : std::exchange(report.replaces, {})) {
-    const absl::Status removed = records.Remove(BucketIdOf(former, report.source_bucket));
-    if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
+    RETURN_IF_ERROR(
+        client::IgnoreNotFound(records.Remove(BucketIdOf(former, report.source_bucket))));
   }
   return client::RepeatOnConflict([&]() -> absl::Status {
     const absl::StatusOr<client::Records::Record> stored = records.Read(id);
@@ -176,9 +176,9 @@ absl::StatusOr<uint32_t> RemoveSourceReports(client::Client& client,
   uint32_t count = 0;
   for (const SourceReport& report : reports) {
     if (!selects(report)) continue;
-    const absl::Status removed = ReportsOfBucket(client, report.bucket)
-                                     .Remove(BucketIdOf(report.cluster_id, report.source_bucket));
-    if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
+    RETURN_IF_ERROR(
+        client::IgnoreNotFound(ReportsOfBucket(client, report.bucket)
+                                   .Remove(BucketIdOf(report.cluster_id, report.source_bucket))));
     ++count;
   }
   return count;

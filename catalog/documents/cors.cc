@@ -35,8 +35,7 @@ std::vector<std::string> TextsOf(pugi::xml_node rule, const char* name) {
 }
 
 bool AnyFits(const std::vector<std::string>& patterns, absl::string_view text) {
-  return std::any_of(patterns.begin(), patterns.end(),
-                     [&](const std::string& pattern) { return Fits(pattern, text); });
+  return std::ranges::any_of(patterns, [&](const std::string& one) { return Fits(one, text); });
 }
 
 absl::Status CheckCorsRule(pugi::xml_node rule) {
@@ -98,7 +97,7 @@ std::vector<std::pair<std::string, std::string>> CorsHeaders(absl::string_view r
                      [&](absl::string_view header) { return AnyFits(allowed, header); })) {
       continue;
     }
-    const bool all = std::find(origins.begin(), origins.end(), "*") != origins.end();
+    const bool all = std::ranges::contains(origins, "*");
     std::vector<std::pair<std::string, std::string>> answer = {
         {"Access-Control-Allow-Origin", all ? "*" : std::string(origin)},
         {"Access-Control-Allow-Methods", absl::StrJoin(methods, ", ")},

@@ -66,9 +66,7 @@ std::string VersioningAdvice(absl::string_view bucket) {
 }
 
 std::string LockEnabledDocument() {
-  pugi::xml_document document;
-  AddText(AddRoot(document, "ObjectLockConfiguration"), "ObjectLockEnabled", "Enabled");
-  return ToText(document);
+  return SimpleDocument("ObjectLockConfiguration", "ObjectLockEnabled", "Enabled");
 }
 
 absl::StatusOr<v1::BucketRules> RulesOf(absl::string_view versioning,

@@ -30,15 +30,13 @@ std::string DescribeSecretOwners(const std::string& noun, std::vector<std::strin
 }
 
 std::string SealingKeyRemedy(const std::set<std::string>& key_ids) {
-  std::vector<std::string> files;
-  files.reserve(key_ids.size());
-  for (const std::string& id : key_ids) {
-    files.push_back("security/" + security::SealingKeyFileName(id));
-  }
-  const std::string where = files.empty()
+  const auto add_file = [](std::string* out, const std::string& id) {
+    absl::StrAppend(out, "security/", security::SealingKeyFileName(id));
+  };
+  const std::string where = key_ids.empty()
                                 ? "security/" + security::SealingKeyFileName("ID") +
                                       ", with the ID that 'ballast restore --dry-run' names,"
-                                : absl::StrJoin(files, " and ");
+                                : absl::StrJoin(key_ids, " and ", add_file);
   return absl::StrCat("put your copy back as ", where,
                       " on a disk and restart; keep the present sealing.key. If the copy is lost, "
                       "replace or remove what depends on it");

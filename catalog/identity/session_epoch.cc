@@ -51,12 +51,10 @@ absl::Status EndAllSessions(Client& client, bool is_copy) {
   if (!IsUnreadableRecord(unconfirmed.status())) RETURN_IF_ERROR(unconfirmed.status());
   const std::string text = RestoreRecordText(RealClock().WallNow(), unconfirmed.value_or(true));
   RETURN_IF_ERROR(records.Store(kRestoreRecordKey, text, std::nullopt).status());
-  ListOptions logins;
-  logins.prefix = absl::StrCat(kAccessKeysPrefix, kConsoleLoginKeyPrefix);
+  const ListOptions logins{.prefix = absl::StrCat(kAccessKeysPrefix, kConsoleLoginKeyPrefix)};
   absl::Status failure;
   const auto remove = [&](const std::string& key, Records::Record&&) {
-    if (const absl::Status status = records.Remove(key); !absl::IsNotFound(status))
-      failure = status;
+    failure.Update(IgnoreNotFound(records.Remove(key)));
     return failure.ok();
   };
   const auto all = [](const v1::ObjectInfo&) { return true; };

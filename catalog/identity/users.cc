@@ -127,8 +127,7 @@ absl::Status EndSessionsOfKeys(Client& client, const std::string& user) {
   };
   for (const AccessKey& key : all) {
     if (key.secret.empty()) continue;  // it cannot be read, so it verifies no session
-    const absl::Status status = keys.Change(key.id, advance).status();
-    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
+    RETURN_IF_ERROR(IgnoreNotFound(keys.Change(key.id, advance).status()));
   }
   return absl::OkStatus();
 }
@@ -174,10 +173,7 @@ absl::StatusOr<User> Users::Create(User wanted) {
   if (const absl::Status found = Find(wanted.name).status(); !absl::IsNotFound(found)) {
     return found.ok() ? UserExists(wanted.name) : found;
   }
-  for (const AccessKey& key : left) {
-    if (const absl::Status status = keys.Remove(key.id); !absl::IsNotFound(status))
-      RETURN_IF_ERROR(status);
-  }
+  for (const AccessKey& key : left) RETURN_IF_ERROR(IgnoreNotFound(keys.Remove(key.id)));
   return CreateWithoutKeys(std::move(wanted));
 }
 
@@ -266,10 +262,7 @@ absl::Status Users::Write(const User& user) {
 absl::Status Users::RemoveKeys(const std::string& name) {
   AccessKeys keys(client_);
   ASSIGN_OR_RETURN(const std::vector<AccessKey> all, keys.ListOf(name));
-  return CallInParallel(all.size(), [&](int i) {
-    const absl::Status status = keys.Remove(all[i].id);
-    return absl::IsNotFound(status) ? absl::OkStatus() : status;
-  });
+  return CallInParallel(all.size(), [&](int i) { return IgnoreNotFound(keys.Remove(all[i].id)); });
 }
 
 namespace {

@@ -48,14 +48,6 @@ std::shared_ptr<vault::Keys> VaultKeysOfStore(client::Client& client) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path) {
-  ASSIGN_OR_RETURN(const std::vector<crypto::FileKey> named, KeyFiles(path, "").Keys());
-  std::vector<crypto::Key> keys;
-  keys.reserve(named.size());
-  for (const crypto::FileKey& one : named) keys.push_back(one.key);
-  return keys;
-}
-
 KeyRingStore::KeyRingStore(client::Client& client, KeyFiles files,
                            std::shared_ptr<vault::Keys> vault_keys)
     : client_(client),

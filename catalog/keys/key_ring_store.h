@@ -100,9 +100,6 @@ class NamedKeys {
 // For messages. It appends, so that it cannot destroy a key.
 inline constexpr char kCreateKeyFileCommand[] = "(umask 077; openssl rand -hex 32 >> FILE)";
 
-// FAILED_PRECONDITION names the file and its problem.
-absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path);
-
 // The key ring of SSE-S3, one record that is only changed by compare-and-set, and the master keys that
 // open it: those of a key file or of Vault. The cluster's sealing key opens the rings of earlier releases,
 // but never wraps a new one, because it is on the disks.

@@ -88,11 +88,7 @@ absl::StatusOr<client::MetadataPairs> MetadataOf(const Request& request) {
     std::string value(field.value);
     if (field.name == "content-encoding") {  // its own framing is no property of the object
       std::vector<absl::string_view> codings = absl::StrSplit(field.value, ',');
-      codings.erase(std::remove_if(codings.begin(), codings.end(),
-                                   [](absl::string_view c) {
-                                     return absl::StripAsciiWhitespace(c) == "aws-chunked";
-                                   }),
-                    codings.end());
+      std::erase_if(codings, [](auto c) { return absl::StripAsciiWhitespace(c) == "aws-chunked"; });
       value = std::string(absl::StripAsciiWhitespace(absl::StrJoin(codings, ",")));
     }
     if (!value.empty() || absl::StartsWith(field.name, kMetaPrefix)) {
@@ -159,13 +155,10 @@ std::string ListedDate(uint64_t unix_ms) { return XmlDate(unix_ms - unix_ms % 10
 
 void DescribeObject(const v1::ObjectInfo& object, bool checksums,
                     absl::Span<const absl::string_view> replaced, Response& response) {
-  const auto is_replaced = [&](absl::string_view name) {
-    return std::find(replaced.begin(), replaced.end(), name) != replaced.end();
-  };
   response.AddHeader("ETag", Quoted(EtagOf(object)));
   response.AddHeader("Last-Modified", HttpDate(object.modified_unix_ms()));
   response.AddHeader("Accept-Ranges", "bytes");
-  bool has_type = is_replaced("content-type");
+  bool has_type = std::ranges::contains(replaced, "content-type");
   for (const v1::UserMetadata& entry : object.metadata()) {
     if (entry.name() == kTaggingName) {
       const auto count = 1 + std::count(entry.value().begin(), entry.value().end(), '&');
@@ -176,7 +169,7 @@ void DescribeObject(const v1::ObjectInfo& object, bool checksums,
       if (entry.name() == kStorageClassEntry && entry.value() == "STANDARD") continue;
       const std::string name = HeaderOfEntry(entry.name());
       has_type |= name == "content-type";
-      if (!is_replaced(name)) response.AddHeader(name, entry.value());
+      if (!std::ranges::contains(replaced, name)) response.AddHeader(name, entry.value());
     }
   }
   // Clients do not download an archived object unless it is restored.

@@ -39,9 +39,7 @@ absl::StatusOr<client::ListResult> ListUnbucketed(client::Client& client,
 }
 
 absl::StatusOr<bool> HasUnbucketed(client::Client& client, client::Cancellation* cancel) {
-  client::ListOptions list;
-  list.delimiter = "/";
-  list.cancel = cancel;
+  const client::ListOptions list{.delimiter = "/", .cancel = cancel};
   ASSIGN_OR_RETURN(const client::ListResult page, ListUnbucketed(client, list));
   return !page.objects.empty();
 }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include <ranges>
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -713,10 +714,7 @@ std::string UnwrapPolicy(const std::string& text) {
 std::vector<std::string> PolicyWarnings(absl::string_view text, absl::string_view bucket) {
   std::vector<Defect> defects;
   ParseDocument(text, bucket, &defects).IgnoreError();
-  std::vector<std::string> warnings;
-  warnings.reserve(defects.size());
-  for (Defect& defect : defects) warnings.push_back(std::move(defect.text));
-  return warnings;
+  return std::ranges::to<std::vector>(std::views::transform(defects, &Defect::text));
 }
 
 std::shared_ptr<const Policy> LoadPolicy(absl::string_view text, absl::string_view bucket) {

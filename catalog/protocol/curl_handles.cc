@@ -3,6 +3,7 @@
 
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
+#include "common/cli/text_file.h"
 #include "common/env/files/system_authorities.h"
 
 namespace ballast::s3 {
@@ -69,10 +70,24 @@ void CurlRequest::Start() {
   CHECK(curl_multi_add_handle(multi_, easy_) == CURLM_OK);
 }
 
+std::optional<CURLcode> CurlRequest::Perform(absl::FunctionRef<bool()> stops) {
+  constexpr int kStopCheckMs = 50;
+  Start();
+  for (int count = 0; !stops() && curl_multi_perform(multi_, &count) == CURLM_OK;) {
+    if (const CURLMsg* const done = curl_multi_info_read(multi_, &count)) return done->data.result;
+    curl_multi_poll(multi_, nullptr, 0, kStopCheckMs, nullptr);
+  }
+  return std::nullopt;
+}
+
 int CurlRequest::http_status() const {
   CurlNumber status = 0;
   curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
   return static_cast<int>(status);
+}
+
+std::string WithSystemAuthorities(const std::string& pem) {
+  return pem + (pem.empty() ? "" : "\n") + cli::ReadTextFile(SystemAuthoritiesFile()).value_or("");
 }
 
 }  // namespace ballast::s3

@@ -3,7 +3,9 @@
 
 #include <curl/curl.h>
 
+#include <optional>
 #include <string>
+#include "absl/functional/function_ref.h"
 
 // libcurl's handles, with the settings that all outgoing requests share. Concurrency: none.
 
@@ -50,6 +52,9 @@ class CurlRequest {
 
   // From now on it advances with curl_multi_perform.
   void Start();
+  // Starts it, and drives it to its end. Absent if libcurl fails, or soon after `stops` returns true.
+  // Requires: no other request of its connections is running.
+  std::optional<CURLcode> Perform(absl::FunctionRef<bool()> stops);
 
   CURL* handle() const { return easy_; }
   int http_status() const;  // 0 before the response
@@ -59,5 +64,8 @@ class CurlRequest {
   CURL* const easy_ = curl_easy_init();
   curl_slist* headers_ = nullptr;
 };
+
+// These certificates and the system's authorities, in PEM.
+std::string WithSystemAuthorities(const std::string& pem);
 
 }  // namespace ballast::s3

@@ -212,6 +212,13 @@ std::string ToText(const pugi::xml_document& document) {
   return text;
 }
 
+std::string SimpleDocument(const char* root, const char* name, absl::string_view text) {
+  pugi::xml_document document;
+  const pugi::xml_node node = AddRoot(document, root);
+  if (!text.empty()) AddText(node, name, text);
+  return ToText(document);
+}
+
 size_t TextBytesOf(const pugi::xml_document& document) {
   TextWriter writer(nullptr);
   document.save(writer, "", pugi::format_raw);

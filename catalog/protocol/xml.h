@@ -30,6 +30,8 @@ void AddNumber(pugi::xml_node node, const char* name, uint64_t number);
 std::string ToText(const pugi::xml_document& document);
 // The length of that text.
 size_t TextBytesOf(const pugi::xml_document& document);
+// The text of a document with at most one element below its root; none if `text` is empty.
+std::string SimpleDocument(const char* root, const char* name = "", absl::string_view text = "");
 // Appends the text of one element.
 void AppendText(pugi::xml_node element, std::string& text);
 

@@ -107,9 +107,7 @@ absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
 absl::Status Records::ForEach(absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted,
                               Cancellation* cancel,
                               absl::FunctionRef<void(const std::string&, Record&&)> visit) const {
-  ListOptions all;
-  all.cancel = cancel;
-  return Scan(all, wanted, [visit](const std::string& name, Record&& record) {
+  return Scan({.cancel = cancel}, wanted, [visit](const std::string& name, Record&& record) {
     visit(name, std::move(record));
     return true;
   });
@@ -326,8 +324,7 @@ void RecordCache::CountUse(Entry& entry) {
 
 // After a failure, the entries expire and are read one by one.
 void RecordCache::Confirm(SteadyTime now, uint64_t resets) {
-  ListOptions options;
-  options.prefix = prefix_;
+  ListOptions options{.prefix = prefix_};
   size_t listed = 0;
   for (bool more = true; more;) {
     const absl::StatusOr<ListResult> page = client_.List(options);

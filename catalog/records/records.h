@@ -86,6 +86,11 @@ class Records {
 // (UNAVAILABLE), or needs a newer release (FAILED_PRECONDITION). Such a record must not be taken for an absent one.
 bool IsUnreadableRecord(const absl::Status& status);
 
+// OK instead of NOT_FOUND.
+inline absl::Status IgnoreNotFound(const absl::Status& status) {
+  return absl::IsNotFound(status) ? absl::OkStatus() : status;
+}
+
 // Runs a read and a conditional write again while another writer was faster, a bounded number of times.
 absl::Status RepeatOnConflict(absl::FunctionRef<absl::Status()> attempt);
 

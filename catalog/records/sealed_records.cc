@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include <ranges>
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -65,10 +66,7 @@ absl::StatusOr<std::vector<std::string>> SealedRecords::Names() {
   ASSIGN_OR_RETURN(
       const auto records,
       client::Records(client_, absl::StripPrefix(kind_.prefix, kReservedPrefix)).List());
-  std::vector<std::string> names;
-  names.reserve(records.size());
-  for (const auto& [name, object] : records) names.push_back(name);
-  return names;
+  return std::ranges::to<std::vector>(std::views::keys(records));
 }
 
 absl::Status SealedRecords::Remove(const std::string& name) {

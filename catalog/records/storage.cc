@@ -182,10 +182,7 @@ void UnguardBucket(nlohmann::json& record) {
 }
 
 absl::StatusOr<size_t> MigrateRecords(Client& client, Cancellation* cancel) {
-  ListOptions list;
-  list.prefix = std::string(kReservedPrefix);
-  list.cancel = cancel;
-  ObjectLister lister = client.Lister(list);
+  ObjectLister lister = client.Lister({.prefix = std::string(kReservedPrefix), .cancel = cancel});
   size_t migrated = 0;
   size_t waiting = 0;
   while (true) {

@@ -55,8 +55,7 @@ absl::StatusOr<std::string> ResetLostBucket(const LostRecord& lost) {
   ASSIGN_OR_RETURN(const auto ring, KeyRingStore(lost.client, "").Describe());
   if (ring.has_value()) bucket.encryption = kAutoEncryptionDefault;
   // The shards still enforce the bucket's rules, but only its versions show them.
-  client::ListOptions list;
-  list.prefix = lost.name + "/";
+  const client::ListOptions list{.prefix = lost.name + "/"};
   ASSIGN_OR_RETURN(const auto page, client::Versions(lost.client).List(list));
   for (const v1::ObjectInfo& version : page.objects) {
     if (version.version_id() != 0 || version.has_lock())

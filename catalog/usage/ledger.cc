@@ -198,9 +198,7 @@ absl::StatusOr<Record> Ledger::Measure(const std::vector<s3::Bucket>& buckets) c
 absl::StatusOr<uint32_t> Ledger::Scan(const Resolution& resolution, absl::string_view series,
                                       int64_t first, int64_t last,
                                       absl::FunctionRef<void(int64_t, const Record&)> visit) const {
-  client::ListOptions range;
-  range.start_after = NameOf(first - 1);
-  range.cancel = cancel_;
+  const client::ListOptions range{.start_after = NameOf(first - 1), .cancel = cancel_};
   uint32_t unreadable = 0;
   Record record;
   const auto decode = [&](const std::string& name, client::Records::Record&& stored) {
@@ -228,8 +226,7 @@ absl::Status Ledger::Expire(const Resolution& resolution, absl::string_view seri
   }
   intervals.resize(CountExpired(resolution, intervals, now));
   for (const int64_t interval : intervals) {
-    const absl::Status removed = records.Remove(NameOf(interval));
-    if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
+    RETURN_IF_ERROR(client::IgnoreNotFound(records.Remove(NameOf(interval))));
   }
   return absl::OkStatus();
 }

@@ -517,9 +517,9 @@ class LocalBuckets final : public BucketApi {
 
   absl::Status CheckEncryption() override {
     if (operations_.options().accepts_unavailable_keys) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const auto ring, operations_.encryption().ring().Describe());
-    if (ring.has_value()) return operations_.encryption().ring().CheckOpens(*ring);
-    return operations_.encryption().ring().CheckMayCreate();
+    ASSIGN_OR_RETURN(const auto ring, operations_.key_ring().Describe());
+    if (ring.has_value()) return operations_.key_ring().CheckOpens(*ring);
+    return operations_.key_ring().CheckMayCreate();
   }
 
  private:

@@ -52,9 +52,9 @@ absl::Status CheckDocumentUtf8(const pugi::xml_document& document) {
 absl::StatusOr<std::string> ResolveKey(const Dialect& dialect, client::Client& client,
                                        const Bucket& bucket, const std::string& key) {
   const std::optional<std::string> alias = dialect.AliasOf(key);
-  client::ListOptions list{.prefix = alias.has_value() ? KeyPrefixOf(bucket.name) + key : ""};
-  if (!alias.has_value() || list.prefix.size() > kKeyBytesMax) return key;
-  list.limit = 1;
+  if (!alias.has_value()) return key;
+  const client::ListOptions list{.prefix = KeyPrefixOf(bucket.name) + key, .limit = 1};
+  if (list.prefix.size() > kKeyBytesMax) return key;
   ASSIGN_OR_RETURN(const auto page, client::Versions(client).List(list));
   return !page.objects.empty() && page.objects.front().key() == list.prefix ? key : *alias;
 }

@@ -28,7 +28,7 @@
 
 namespace ballast::s3 {
 
-class Encryption;
+class KeyRingStore;
 class Throttle;
 
 // A request that was routed, authorized and parsed, and what its handler needs.
@@ -50,7 +50,7 @@ struct Call {
   Buckets& buckets;
   Rights& rights;
   Quotas& quotas;
-  Encryption& encryption;
+  KeyRingStore& key_ring;
   const EndpointOptions& options;
   // Of a form: its file, and the length that its policy allows.
   BodyReader* const file = nullptr;
@@ -80,7 +80,7 @@ struct Call {
                uint64_t now_unix_ms) const {
     return {request, arguments, received,      subresource, action,      response,
             name,    caller,    new_principal, new_bucket,  now_unix_ms, origin,
-            client,  buckets,   rights,        quotas,      encryption,  options};
+            client,  buckets,   rights,        quotas,      key_ring,    options};
   }
 
   // The object's in the cluster. For a view, `name` has the view's name and `bucket` is its source.

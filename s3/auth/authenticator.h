@@ -31,13 +31,6 @@ struct SignatureV2 {
   absl::Time time;        // of the signature, or of the expiry
   bool presigned = false;
 };
-absl::StatusOr<SignatureV2> ParseHeaderV2(const Request& request);
-absl::StatusOr<SignatureV2> ParseQueryV2(const Query& query);
-
-// kSignatureDoesNotMatch if `claimed` was not made over `request` with `secret`.
-absl::Status VerifyV2(const Request& request, const Query& query,
-                      absl::Span<const std::string> domains, const SignatureV2& claimed,
-                      absl::string_view secret);
 
 // What the signatures of a body's chunks are made with (V4).
 struct ChunkSigning {
@@ -85,11 +78,8 @@ struct AuthenticatorOptions {
 class Authenticator {
  public:
   // The secret of an access key. NOT_FOUND if there is no such key. Other errors are passed on. Thread-safe.
-  struct KeyStore {
-    std::function<absl::StatusOr<std::string>(absl::string_view access_key_id,
-                                              absl::string_view session_token)>
-        find_secret;
-  };
+  using KeyStore = std::function<absl::StatusOr<std::string>(absl::string_view access_key_id,
+                                                             absl::string_view session_token)>;
 
   Authenticator(AuthenticatorOptions options, KeyStore store);
 

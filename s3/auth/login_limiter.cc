@@ -26,14 +26,8 @@ std::string NetworkOf(absl::string_view peer) {
 
 }  // namespace
 
-absl::Duration LoginLimiter::Attempt(absl::string_view peer, SteadyTime now) {
-  return AttemptName(peer, "", now);
-}
-
-void LoginLimiter::Refund(absl::string_view peer) { RefundName(peer, ""); }
-
-absl::Duration LoginLimiter::AttemptName(absl::string_view peer, absl::string_view name,
-                                         SteadyTime now) {
+absl::Duration LoginLimiter::Attempt(absl::string_view peer, SteadyTime now,
+                                     absl::string_view name) {
   std::string network = absl::StrCat(NetworkOf(peer), " ", name);
   if (clear_at_.size() >= kAddressesMax && !clear_at_.contains(network)) {
     std::erase_if(clear_at_, [now](const auto& entry) { return entry.second <= now; });
@@ -47,7 +41,7 @@ absl::Duration LoginLimiter::AttemptName(absl::string_view peer, absl::string_vi
   return absl::ZeroDuration();
 }
 
-void LoginLimiter::RefundName(absl::string_view peer, absl::string_view name) {
+void LoginLimiter::Refund(absl::string_view peer, absl::string_view name) {
   auto found = clear_at_.find(absl::StrCat(NetworkOf(peer), " ", name));
   if (found == clear_at_.end()) found = clear_at_.find(kSharedLimit);
   if (found != clear_at_.end()) found->second = found->second - interval_;

@@ -25,13 +25,10 @@ class LoginLimiter {
 
   // Counts an attempt as failed and returns zero, or returns how long `peer` (HOST:PORT) must wait.
   // Counting first limits concurrent attempts too.
-  absl::Duration Attempt(absl::string_view peer, SteadyTime now);
+  // Each `name` that an address tries has a separate count.
+  absl::Duration Attempt(absl::string_view peer, SteadyTime now, absl::string_view name = "");
   // Takes back one attempt that did not fail. Earlier failures still count.
-  void Refund(absl::string_view peer);
-
-  // The same with a separate count for each name that an address tries.
-  absl::Duration AttemptName(absl::string_view peer, absl::string_view name, SteadyTime now);
-  void RefundName(absl::string_view peer, absl::string_view name);
+  void Refund(absl::string_view peer, absl::string_view name = "");
 
  private:
   int burst_ = kBurst;

@@ -322,12 +322,9 @@ absl::Status WrongSignature(absl::string_view access_key_id, absl::string_view s
 
 namespace {
 
-struct FreeContext {
-  void operator()(EVP_MD_CTX* context) const { EVP_MD_CTX_free(context); }
-};
-
 std::string Digest(const EVP_MD* kind, absl::string_view a, absl::string_view b) {
-  static thread_local const std::unique_ptr<EVP_MD_CTX, FreeContext> context(EVP_MD_CTX_new());
+  static thread_local const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context(
+      EVP_MD_CTX_new(), EVP_MD_CTX_free);
   std::string value(EVP_MD_get_size(kind), '\0');
   CHECK(EVP_DigestInit_ex(context.get(), kind, nullptr) == 1 &&
         EVP_DigestUpdate(context.get(), a.data(), a.size()) == 1 &&
@@ -340,10 +337,6 @@ std::string Digest(const EVP_MD* kind, absl::string_view a, absl::string_view b)
 // Looked up once: OpenSSL's own look-up costs more than the hash of a short text.
 const EVP_MD* Sha256Kind() {
   static const EVP_MD* const kind = EVP_MD_fetch(nullptr, "SHA256", nullptr);
-  return kind;
-}
-const EVP_MD* Sha1Kind() {
-  static const EVP_MD* const kind = EVP_MD_fetch(nullptr, "SHA1", nullptr);
   return kind;
 }
 
@@ -373,7 +366,8 @@ std::string HmacSha512(absl::string_view key, absl::string_view text) {
 }
 
 std::string HmacSha1(absl::string_view key, absl::string_view text) {
-  return Hmac(Sha1Kind(), key, text);
+  static const EVP_MD* const kind = EVP_MD_fetch(nullptr, "SHA1", nullptr);
+  return Hmac(kind, key, text);
 }
 
 bool EqualSecrets(absl::string_view a, absl::string_view b) {

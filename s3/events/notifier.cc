@@ -331,7 +331,10 @@ void Notifier::DeliverToWebhook(GroupId group, const v1::FetchEventsRequest& fet
     if (status == PausedWebhookError()) return;
     std::vector<const v1::Event*> finished;
     if (webhook.ok()) {
-      status = sender.Send(*webhook, region_, round, stop_);
+      const auto body_of = [&](const v1::Event& one) {
+        return EventBodyFor(*webhook, one, region_);
+      };
+      status = sender.Send(*webhook, body_of, round, stop_);
       finished = round.delivered();
     } else if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND) {
       for (const v1::Event& event : fetched->events()) finished.push_back(&event);

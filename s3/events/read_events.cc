@@ -124,7 +124,7 @@ ReadQueue::Sink ReadEvents::DeliveryTo(const std::string& target) {
     const auto body_of = [&](const v1::Event& post) {
       return EventBodyFor(*webhook, events[post.sequence()], notifier_.region());
     };
-    absl::Status status = sender->SendBodies(*webhook, body_of, round, stop);
+    absl::Status status = sender->Send(*webhook, body_of, round, stop);
     EraseEvents(round.delivered(), events);
     return status;
   };

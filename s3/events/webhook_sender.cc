@@ -10,9 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "catalog/protocol/curl_handles.h"
 #include "catalog/protocol/url.h"
-#include "common/cli/text_file.h"
 #include "common/env/clock.h"
-#include "common/env/files/system_authorities.h"
 #include "s3/events/delivery_round.h"
 
 namespace ballast::s3 {
@@ -42,8 +40,7 @@ class EventPost {
     request_.Set(CURLOPT_USERAGENT, "ballast");
     request_.Set(CURLOPT_WRITEFUNCTION, &DiscardResponse);
     if (!webhook.certificates.empty() && webhook.configured) {
-      static const auto* const kSystem =
-          new std::string(cli::ReadTextFile(SystemAuthoritiesFile()).value_or(""));
+      static const auto* const kSystem = new std::string(WithSystemAuthorities(""));
       request_.TrustCertificates(absl::StrCat(webhook.certificates, "\n", *kSystem));
     } else if (!webhook.certificates.empty()) {
       request_.TrustCertificates(webhook.certificates);
@@ -92,24 +89,16 @@ absl::StatusOr<std::string> WebhookOrigin(const std::string& url) {
   return parsed->Origin();
 }
 
-struct WebhookSender::Connections : CurlConnections {};
-
-WebhookSender::WebhookSender() : connections_(std::make_unique<Connections>()) {
+WebhookSender::WebhookSender() : connections_(std::make_unique<CurlConnections>()) {
   curl_multi_setopt(connections_->handle(), CURLMOPT_MAXCONNECTS,
                     CurlNumber{DeliveryRound::kInFlightMax});
 }
 
 WebhookSender::~WebhookSender() = default;
 
-absl::Status WebhookSender::Send(const Webhook& webhook, absl::string_view region,
+absl::Status WebhookSender::Send(const Webhook& webhook,
+                                 absl::FunctionRef<std::string(const v1::Event&)> body_of,
                                  DeliveryRound& round, client::Cancellation& stop) {
-  const auto body_of = [&](const v1::Event& event) { return EventBodyFor(webhook, event, region); };
-  return SendBodies(webhook, body_of, round, stop);
-}
-
-absl::Status WebhookSender::SendBodies(const Webhook& webhook,
-                                       absl::FunctionRef<std::string(const v1::Event&)> body_of,
-                                       DeliveryRound& round, client::Cancellation& stop) {
   CURLM* const multi = connections_->handle();
   const client::Cancellation::Hook wake(&stop, [multi] { curl_multi_wakeup(multi); });
   const SteadyTime begun = RealClock().SteadyNow();
@@ -146,23 +135,14 @@ absl::StatusOr<std::vector<std::string>> ProbeWebhook(const Webhook& webhook,
   CurlRequest request(connections, webhook.origin, /*use_proxy=*/false);
   request.Enable(CURLOPT_CONNECT_ONLY);
   request.Set(CURLOPT_TIMEOUT_MS, CurlNumber{kTimeoutMs});
-  if (!webhook.certificates.empty()) {
-    request.TrustCertificates(absl::StrCat(
-        webhook.certificates, "\n", cli::ReadTextFile(SystemAuthoritiesFile()).value_or("")));
-  }
-  request.Start();
-  CURLM* const multi = connections.handle();
-  const client::Cancellation::Hook wake(&cancel, [multi] { curl_multi_wakeup(multi); });
-  int count = 0;
-  while (curl_multi_perform(multi, &count) == CURLM_OK && count > 0 && !cancel.cancelled())
-    curl_multi_poll(multi, nullptr, 0, kTimeoutMs, nullptr);
-  const CURLMsg* const message = curl_multi_info_read(multi, &count);
-  if (message == nullptr) return absl::CancelledError("the test was interrupted");
-  const CURLcode code = message->data.result;
+  if (!webhook.certificates.empty())
+    request.TrustCertificates(WithSystemAuthorities(webhook.certificates));
+  const std::optional<CURLcode> code = request.Perform([&cancel] { return cancel.cancelled(); });
+  if (!code.has_value()) return absl::CancelledError("the test was interrupted");
   if (code == CURLE_OK)
     return std::vector{absl::StrCat("connected to ", webhook.origin, "; no request was sent")};
   return absl::UnavailableError(
-      absl::StrCat(webhook.origin, ": ", curl_easy_strerror(code), "; check endpoint",
+      absl::StrCat(webhook.origin, ": ", curl_easy_strerror(*code), "; check endpoint",
                    code == CURLE_PEER_FAILED_VERIFICATION ? " and tls_ca" : ""));
 }
 

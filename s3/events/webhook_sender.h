@@ -14,6 +14,8 @@
 
 namespace ballast::s3 {
 
+class CurlConnections;
+
 // "scheme://host:port" of an http or https URL. INVALID_ARGUMENT, which does not quote the URL.
 absl::StatusOr<std::string> WebhookOrigin(const std::string& url);
 
@@ -27,16 +29,12 @@ class WebhookSender {
   ~WebhookSender();
 
   // Runs the round to its end, or until `stop`. Returns the first failure, which names no secret.
-  absl::Status Send(const Webhook& webhook, absl::string_view region, DeliveryRound& round,
+  absl::Status Send(const Webhook& webhook,
+                    absl::FunctionRef<std::string(const v1::Event&)> body_of, DeliveryRound& round,
                     client::Cancellation& stop);
-  // The same with other bodies than the events' records.
-  absl::Status SendBodies(const Webhook& webhook,
-                          absl::FunctionRef<std::string(const v1::Event&)> body_of,
-                          DeliveryRound& round, client::Cancellation& stop);
 
  private:
-  struct Connections;
-  std::unique_ptr<Connections> connections_;
+  std::unique_ptr<CurlConnections> connections_;
 };
 
 // Connects to a configured webhook, and returns what was verified. It sends no request, because a

@@ -352,8 +352,7 @@ absl::Status CheckBucketSubresource(absl::string_view setting) {
 // Default encryption creates the key ring, and only an endpoint knows which master key must wrap it.
 absl::Status CheckMasterKeyIsKnown(Call& call) {
   if (call.endpoint != nullptr) return absl::OkStatus();
-  s3::Encryption encryption(s3::EndpointOptions(), call.client);
-  ASSIGN_OR_RETURN(const auto ring, encryption.ring().Describe());
+  ASSIGN_OR_RETURN(const auto ring, s3::KeyRingStore(call.client, "").Describe());
   if (ring.has_value()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the store has no key ring yet, and only an S3 endpoint knows the master key; use "

@@ -34,7 +34,6 @@
 #include "common/cli/text_file.h"
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"
-#include "common/env/files/system_authorities.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 
@@ -43,7 +42,6 @@ namespace ballast::s3::vault {
 namespace {
 
 constexpr int kRequestTimeoutMs = 5000;
-constexpr int kCancelCheckMs = 50;
 
 constexpr absl::Duration kLoginPauseMax = absl::Minutes(1);
 constexpr absl::Duration kUnrenewablePause = absl::Minutes(5);
@@ -84,8 +82,7 @@ absl::Status SetTrust(const Settings& settings, CurlRequest& curl) {
                       settings.entry + ": capath has no readable PEM certificate");
   }
   if (own.empty() && settings.authorities.empty()) return absl::OkStatus();
-  curl.TrustCertificates(absl::StrCat(own, settings.authorities, "\n",
-                                      cli::ReadTextFile(SystemAuthoritiesFile()).value_or("")));
+  curl.TrustCertificates(WithSystemAuthorities(own + settings.authorities));
   return absl::OkStatus();
 }
 
@@ -203,20 +200,11 @@ absl::StatusOr<Transit::Response> Transit::FetchOn(CurlConnections& connections,
   curl.Set(CURLOPT_TIMEOUT_MS, CurlNumber{kRequestTimeoutMs});
   curl.Set(CURLOPT_USERAGENT, "ballast");
   curl.CollectBody(response.body);
-  curl.Start();
-  int count = 0;
-  while ((cancelled_ == nullptr || !cancelled_()) &&
-         curl_multi_perform(connections.handle(), &count) == CURLM_OK) {
-    if (const CURLMsg* const message = curl_multi_info_read(connections.handle(), &count)) {
-      if (const CURLcode code = message->data.result; code != CURLE_OK) {
-        return Error(absl::StatusCode::kUnavailable, TransportProblem(code));
-      }
-      response.status = curl.http_status();
-      return response;
-    }
-    curl_multi_poll(connections.handle(), nullptr, 0, kCancelCheckMs, nullptr);
-  }
-  return Error(absl::StatusCode::kUnavailable, "the request to Vault was cancelled");
+  const auto code = curl.Perform([this] { return cancelled_ != nullptr && cancelled_(); });
+  if (!code) return Error(absl::StatusCode::kUnavailable, "the request to Vault was cancelled");
+  if (code != CURLE_OK) return Error(absl::StatusCode::kUnavailable, TransportProblem(*code));
+  response.status = curl.http_status();
+  return response;
 }
 
 absl::Status Transit::Error(absl::StatusCode code, absl::string_view text) const {

@@ -172,9 +172,7 @@ absl::Status GetBucketPolicyStatus(Call& call) {
   const iam::BucketAccess& access = *call.bucket.access;
   const bool is_public = (access.policy != nullptr && access.policy->is_public) ||
                          (iam::HasPublicGrant(access.grants) && !access.block.ignore_acls);
-  pugi::xml_document document;
-  AddText(AddRoot(document, "PolicyStatus"), "IsPublic", is_public ? "true" : "false");
-  return SendXml(call, ToText(document));
+  return SendXml(call, SimpleDocument("PolicyStatus", "IsPublic", is_public ? "true" : "false"));
 }
 
 absl::Status GetOwnershipControls(Call& call) {

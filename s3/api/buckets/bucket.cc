@@ -266,11 +266,8 @@ absl::Status StoreLock(Call& call, const v1::ObjectLock& lock) {
 
 absl::Status GetBucketVersioning(Call& call) {
   ASSIGN_OR_RETURN(const Bucket bucket, SettledBucket(call));
-  pugi::xml_document document;
-  const pugi::xml_node root = AddRoot(document, "VersioningConfiguration");
-  if (!bucket.versioning.empty()) AddText(root, "Status", bucket.versioning);
   AddBucketId(call);
-  return SendXml(call, ToText(document));
+  return SendXml(call, SimpleDocument("VersioningConfiguration", "Status", bucket.versioning));
 }
 
 absl::Status PutBucketVersioning(Call& call) {
@@ -339,9 +336,7 @@ absl::Status GetObjectLegalHold(Call& call) {
   ASSIGN_OR_RETURN(const v1::ObjectLock lock, FindLock(call));
   if (lock.legal_hold() == v1::LEGAL_HOLD_UNSPECIFIED)
     return NoLock("the version never had a legal hold");
-  pugi::xml_document document;
-  AddText(AddRoot(document, "LegalHold"), "Status", LegalHoldText(lock.legal_hold()));
-  return SendXml(call, ToText(document));
+  return SendXml(call, SimpleDocument("LegalHold", "Status", LegalHoldText(lock.legal_hold())));
 }
 
 absl::Status PutObjectLegalHold(Call& call) {

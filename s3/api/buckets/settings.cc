@@ -76,9 +76,7 @@ absl::Status GetBucketNotification(Call& call) {
   // Clients add a rule by reading and storing the whole document, so the cached one will not do.
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.bucket.name));
   if (!bucket.notification.empty()) return SendXml(call, bucket.notification);
-  pugi::xml_document document;
-  AddRoot(document, "NotificationConfiguration");
-  return SendXml(call, ToText(document));
+  return SendXml(call, SimpleDocument("NotificationConfiguration"));
 }
 
 absl::Status PutBucketNotification(Call& call) {
@@ -126,10 +124,9 @@ absl::Status NoReplication() {
 }
 
 absl::Status StoreReplicationDocument(Call& call, pugi::xml_node root) {
-  return ChangeReplication(call.buckets, call.name.bucket,
-                           [root](const Bucket&, Replication& replication) {
-                             return ApplyReplicationDocument(root, replication);
-                           });
+  return ChangeReplication(call.buckets, call.name.bucket, [root](const Bucket&, Replication& all) {
+    return ApplyReplicationDocument(root, all);
+  });
 }
 
 nlohmann::json MinioStatistics(uint64_t keys, uint64_t bytes, uint64_t failing_keys) {

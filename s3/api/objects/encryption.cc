@@ -169,12 +169,11 @@ Parameters EncryptionParameters(absl::string_view operation) {
   return all;
 }
 
-Encryption::Encryption(const EndpointOptions& options, client::Client& client)
-    : ring_(client, KeyFiles(options.encryption_key_file, options.kms_secret_key)) {
-  if (options.encryption_key_file.empty()) return;
-  if (const auto keys = ReadKeyFile(options.encryption_key_file); !keys.ok()) {
-    LogWarning("s3.key_file_unusable", {{"error", keys.status().message()}});
-  }
+KeyFiles KeyFilesOf(const EndpointOptions& options) {
+  const std::string& path = options.encryption_key_file;
+  const absl::Status usable = path.empty() ? absl::OkStatus() : KeyFiles(path, "").Keys().status();
+  if (!usable.ok()) LogWarning("s3.key_file_unusable", {{"error", usable.message()}});
+  return KeyFiles(path, options.kms_secret_key);
 }
 
 absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call) {
@@ -190,7 +189,7 @@ absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call) {
     // It would select the default key under a spelling that no policy lists.
     if (id == crypto::kKmsArnPrefix) return BadHeader(param::kSseKmsKey, "has no key name");
     ASSIGN_OR_RETURN(const std::string context, KmsContextOf(given));
-    return WrappedByKms(call.encryption.ring(), crypto::Key::Random(),
+    return WrappedByKms(call.key_ring, crypto::Key::Random(),
                         {id.empty() ? setting.key_id : id, context});
   }
   if (named && algorithm != kAes256) return BadHeader(param::kSse, "must be AES256 or aws:kms");
@@ -203,7 +202,7 @@ absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call) {
     return DataKey{key, /*is_customer=*/true, Envelope::ForCustomer(key, *customer).Encode()};
   }
   if (!named && call.bucket.encryption.empty()) return std::nullopt;
-  return DataKeyOfSetting(call.encryption.ring(), named ? EncryptionSetting() : setting);
+  return DataKeyOfSetting(call.key_ring, named ? EncryptionSetting() : setting);
 }
 
 absl::StatusOr<DataKey> NewDataKeyOfBucket(KeyRingStore& ring, const Bucket& bucket) {
@@ -217,7 +216,7 @@ bool MayShareDataKey(const DataKey& source, const DataKey& copy) {
 
 absl::StatusOr<DataKey> SharedDataKey(Call& call, const DataKey& source) {
   if (Envelope::KmsOf(source.envelope).has_value()) return source;
-  return WrappedByRing(call.encryption.ring(), source.key);
+  return WrappedByRing(call.key_ring, source.key);
 }
 
 absl::StatusOr<std::optional<DataKey>> OpenDataKey(Call& call, absl::string_view envelope,
@@ -243,7 +242,7 @@ absl::StatusOr<std::optional<DataKey>> OpenDataKey(Call& call, absl::string_view
                                                      " is required"));
     }
     if (use == KeyUse::kMetadata) return std::nullopt;
-    ASSIGN_OR_RETURN(const crypto::Key opened, call.encryption.ring().OpenEnvelope(*parsed));
+    ASSIGN_OR_RETURN(const crypto::Key opened, call.key_ring.OpenEnvelope(*parsed));
     return DataKey{opened, is_customer, std::string(envelope)};
   }
   const std::optional<crypto::Key> key = parsed->Open(*outer);
@@ -302,8 +301,7 @@ absl::Status PutBucketEncryption(Call& call) {
   RETURN_IF_ERROR(CheckEncryptionSetting(document.document_element()));
   const std::string text = ToText(document);
   // Without a key, the default would make every write to the bucket fail.
-  absl::Status usable =
-      DataKeyOfSetting(call.encryption.ring(), EncryptionSetting::Load(text)).status();
+  absl::Status usable = DataKeyOfSetting(call.key_ring, EncryptionSetting::Load(text)).status();
   if (!usable.ok() && (!call.options.accepts_unavailable_keys ||
                        ErrorOf(ToS3(usable)).http_status != kServiceUnavailable.http_status)) {
     return usable;

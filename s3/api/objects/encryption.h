@@ -47,17 +47,8 @@ inline constexpr Parameter kSseSourceKeyMd5{
 // The encryption headers that the operation with this name understands.
 Parameters EncryptionParameters(absl::string_view operation);
 
-// What an endpoint keeps between requests. Thread-safe.
-class Encryption {
- public:
-  // A key file that cannot be used is logged; only requests that need it fail.
-  Encryption(const EndpointOptions& options, client::Client& client);
-
-  KeyRingStore& ring() { return ring_; }
-
- private:
-  KeyRingStore ring_;
-};
+// The master keys of an endpoint. A key file that cannot be used is logged; only requests that need it fail.
+KeyFiles KeyFilesOf(const EndpointOptions& options);
 
 // The key of one object or upload. Where it is optional, absent means "not encrypted".
 struct DataKey {

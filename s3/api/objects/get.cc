@@ -63,15 +63,16 @@ absl::Status AddVeeamCapacity(Call& call, pugi::xml_node root) {
   return absl::OkStatus();
 }
 
-// Whether a read that found no object names one of them, and is signed by a caller who may list it.
-bool AsksForVeeamFile(const Call& call) {
-  return (call.name.key == kVeeamSystem || call.name.key == kVeeamCapacity) &&
+// Whether a read has found no object, names one of them, and is signed by a caller who may list it.
+bool IsVeeamFile(const Call& call, const absl::Status& lookup) {
+  return ReasonOf(lookup) == v1::REASON_OBJECT_NOT_FOUND && !call.response.begun() &&
+         (call.name.key == kVeeamSystem || call.name.key == kVeeamCapacity) &&
          !call.caller.anonymous() && !call.version_id().has_value() &&
          call.bucket.through == nullptr && !call.arguments.Has(param::kPeer) &&
          AuthorizeListing(call, {call.bucket, call.name.key}).ok();
 }
 
-// Its content. Requires: AsksForVeeamFile.
+// Its content. Requires: IsVeeamFile.
 absl::StatusOr<std::string> VeeamFile(Call& call) {
   pugi::xml_document document;
   if (call.name.key == kVeeamSystem) {
@@ -299,11 +300,6 @@ void AddObjectParts(const Call& call, const v1::ObjectInfo& object, pugi::xml_no
     AddNumber(part, "Size", sizes[place - 1]);
     AddChecksums(part, PartChecksumsOf(object, place));
   }
-}
-
-bool IsVeeamFile(const Call& call, const absl::Status& lookup) {
-  return ReasonOf(lookup) == v1::REASON_OBJECT_NOT_FOUND && !call.response.begun() &&
-         AsksForVeeamFile(call);
 }
 
 absl::Status SendVeeamFile(Call& call, ObjectResponse& response) {

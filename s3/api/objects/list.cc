@@ -369,10 +369,9 @@ absl::Status ListBuckets(Call& call) {
     return !entries.IsFull();
   };
   if (region.empty() || region == call.options.region) {
-    client::ListOptions range;
-    range.prefix = BucketNamePart(prefix);
-    range.start_after = BucketNamePart(after);
-    range.limit = std::min<uint64_t>(limit, kListPageMax) + 1;
+    const client::ListOptions range{.prefix = BucketNamePart(prefix),
+                                    .start_after = BucketNamePart(after),
+                                    .limit = std::min<uint64_t>(limit, kListPageMax) + 1};
     RETURN_IF_ERROR(entries.Fill(call, [&] {
       count = 0;
       return ScanReadable(call.buckets, range, add);

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <ranges>
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
@@ -364,11 +365,7 @@ std::string ObjectChecksum(const ChosenParts& parts, ChecksumKind kind, absl::st
   for (const v1::PartInfo* part : parts) {
     const std::string checksum = ChecksumOfPart(*part, kind);
     if (checksum.empty()) return "";
-    if (full) {
-      all = CombineCrcs(kind, all, checksum, PlainSizeOf(*part));
-    } else {
-      all += checksum;
-    }
+    all = full ? CombineCrcs(kind, all, checksum, PlainSizeOf(*part)) : std::move(all) + checksum;
   }
   return full ? absl::Base64Escape(all)
               : absl::StrCat(absl::Base64Escape(ComputeChecksum(kind, all)), "-", parts.size());
@@ -571,9 +568,7 @@ bool IsResultOf(const Call& call, const std::vector<NamedPart>& named,
   if (call.arguments.Has(param::kWhole)) {
     return DecodeTags(call.arguments.Text(param::kWhole))[kEtagName] == EtagOf(object);
   }
-  std::vector<std::string> etags;
-  etags.reserve(named.size());
-  for (const NamedPart& part : named) etags.push_back(part.etag);
+  const auto etags = std::ranges::to<std::vector>(std::views::transform(named, &NamedPart::etag));
   // Parts may be named without ETags, and earlier releases did not derive the object's from them.
   const absl::string_view etag = MetadataOf(object, kEtagName);
   const bool comparable = !etag.empty() && !absl::c_linear_search(etags, "");

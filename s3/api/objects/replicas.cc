@@ -208,9 +208,7 @@ std::string KnownVersionId(const Call& call, uint64_t version_id) {
 }
 
 std::optional<uint64_t> FindCurrentMarker(Call& call, const std::string& key) {
-  client::ListOptions list{.prefix = key};
-  list.limit = 1;
-  const auto page = client::Versions(call.client).List(list);
+  const auto page = client::Versions(call.client).List({.prefix = key, .limit = 1});
   if (!page.ok() || page->objects.empty()) return std::nullopt;
   const v1::ObjectInfo& newest = page->objects.front();
   if (newest.key() != key || !newest.is_delete_marker()) return std::nullopt;

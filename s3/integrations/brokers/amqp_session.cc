@@ -334,7 +334,7 @@ AmqpConnection::AmqpConnection(const Amqp& settings, bool dry_run)
   if (tls.skip_verify) {
     request_.SkipVerification();
   } else if (!tls.authorities.empty()) {
-    request_.TrustCertificates(TrustedAuthorities(tls));
+    request_.TrustCertificates(WithSystemAuthorities(tls.authorities));
   }
   if (!tls.certificate.empty()) {
     curl_blob certificate{tls.certificate.data(), tls.certificate.size(), CURL_BLOB_COPY};
@@ -375,26 +375,15 @@ absl::Status AmqpConnection::Failure(CURLcode code) const {
   return absl::UnavailableError(text);
 }
 
-absl::Status AmqpConnection::Connect(const Deadline& deadline) {
-  CURLM* const multi = connections_.handle();
-  request_.Start();
-  while (!deadline.passed()) {
-    int count = 0;
-    if (curl_multi_perform(multi, &count) != CURLM_OK) return absl::InternalError("libcurl failed");
-    if (const CURLMsg* const message = curl_multi_info_read(multi, &count)) {
-      if (message->data.result != CURLE_OK) return Failure(message->data.result);
-      curl_easy_getinfo(request_.handle(), CURLINFO_ACTIVESOCKET, &socket_);
-      DiscardUnsentAtClose(socket_, /*discard=*/true);
-      return absl::OkStatus();
-    }
-    curl_multi_poll(multi, nullptr, 0, deadline.WaitMs(), nullptr);
-  }
-  return absl::UnavailableError(
-      absl::StrCat("cannot connect to ", address_, "; check url (timeout)"));
-}
-
 absl::Status AmqpConnection::Open(const Deadline& deadline) {
-  RETURN_IF_ERROR(Connect(deadline));
+  const std::optional<CURLcode> code = request_.Perform([&deadline] { return deadline.passed(); });
+  if (!code.has_value() && !deadline.passed()) return absl::InternalError("libcurl failed");
+  if (!code.has_value())
+    return absl::UnavailableError(
+        absl::StrCat("cannot connect to ", address_, "; check url (timeout)"));
+  if (code != CURLE_OK) return Failure(*code);
+  curl_easy_getinfo(request_.handle(), CURLINFO_ACTIVESOCKET, &socket_);
+  DiscardUnsentAtClose(socket_, /*discard=*/true);
   return RunUntilReady(deadline);
 }
 

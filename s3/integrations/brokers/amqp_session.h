@@ -106,7 +106,6 @@ class AmqpConnection {
   bool exchange_was_missing() const { return session_.exchange_was_missing(); }
 
  private:
-  absl::Status Connect(const Deadline& deadline);
   absl::Status RunUntilReady(const Deadline& deadline);
   // Both return whether any bytes were transferred.
   absl::StatusOr<bool> Read();

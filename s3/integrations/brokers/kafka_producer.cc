@@ -13,6 +13,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "catalog/protocol/curl_handles.h"
 #include "common/base/printable.h"
 #include "common/env/optional_thread.h"
 #include "common/env/sockets/local_socket.h"
@@ -97,7 +98,7 @@ config::Values PropertiesOf(const Kafka& kafka, bool batches) {
       {"sasl.password", kafka.password},
       {"enable.ssl.certificate.verification", tls.skip_verify ? "false" : "true"},
       {"ssl.endpoint.identification.algorithm", tls.skip_verify ? "none" : "https"},
-      {"ssl.ca.pem", tls.enabled && !tls.skip_verify ? TrustedAuthorities(tls) : ""},
+      {"ssl.ca.pem", tls.enabled && !tls.skip_verify ? WithSystemAuthorities(tls.authorities) : ""},
       {"ssl.key.pem", tls.private_key},
   };
 }

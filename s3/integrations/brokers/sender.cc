@@ -11,8 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
-#include "common/cli/text_file.h"
-#include "common/env/files/system_authorities.h"
 #include "s3/integrations/brokers/amqp_session.h"
 #include "s3/integrations/brokers/kafka_producer.h"
 
@@ -145,11 +143,6 @@ int Deadline::WaitMs(absl::Duration at_most) const {
   const absl::Duration left = end_ - RealClock().SteadyNow();
   return static_cast<int>(
       absl::ToInt64Milliseconds(std::clamp(left, absl::Milliseconds(1), at_most)));
-}
-
-std::string TrustedAuthorities(const Tls& tls) {
-  const std::string system = cli::ReadTextFile(SystemAuthoritiesFile()).value_or("");
-  return tls.authorities.empty() ? system : absl::StrCat(tls.authorities, "\n", system);
 }
 
 void DiscardUnsentAtClose(int socket, bool discard) {

@@ -46,9 +46,6 @@ class Deadline {
   const client::Cancellation* cancel_;
 };
 
-// PEM of the stored authorities and the system's.
-std::string TrustedAuthorities(const Tls& tls);
-
 // Without this, the kernel keeps sending after a close or a crash, and an old event could arrive
 // after a newer one of its key.
 void DiscardUnsentAtClose(int socket, bool discard);

@@ -105,8 +105,7 @@ absl::Status Accounts::EndSessions(const std::string& account) {
   ASSIGN_OR_RETURN(const std::vector<client::AccessKey> keys, keys_.ListOf(account));
   for (const client::AccessKey& key : keys) {
     if (!IsLoginKey(key.id)) continue;
-    const absl::Status removed = keys_.Remove(key.id);
-    if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
+    RETURN_IF_ERROR(client::IgnoreNotFound(keys_.Remove(key.id)));
   }
   return absl::OkStatus();
 }

@@ -73,7 +73,7 @@ absl::Status LoginGate::Enter(absl::string_view peer, const std::string& name,
   const SteadyTime now = RealClock().SteadyNow();
   absl::Duration wait = addresses_.Attempt(peer, now);
   if (wait == absl::ZeroDuration()) {
-    wait = names_.AttemptName(peer, Fold(absl::StripAsciiWhitespace(name)), now);
+    wait = names_.Attempt(peer, now, Fold(absl::StripAsciiWhitespace(name)));
     if (wait > absl::ZeroDuration()) addresses_.Refund(peer);
   }
   if (wait > absl::ZeroDuration()) {
@@ -88,7 +88,7 @@ void LoginGate::Leave(absl::string_view peer, const std::string& name, bool refu
   const absl::MutexLock lock(&mu_);
   if (!refused) {
     addresses_.Refund(peer);
-    names_.RefundName(peer, Fold(absl::StripAsciiWhitespace(name)));
+    names_.Refund(peer, Fold(absl::StripAsciiWhitespace(name)));
   }
   --running_;
   left_.NotifyAll();

@@ -61,10 +61,8 @@ absl::StatusOr<std::vector<Entry>> SearchBases(Connection& connection, const cha
     if (!found.ok()) return SearchFailed(found.status(), kind, base);
     absl::c_move(*found, std::back_inserter(all));
   }
-  absl::c_sort(all, [](const Entry& a, const Entry& b) { return a.dn < b.dn; });
-  all.erase(std::unique(all.begin(), all.end(),
-                        [](const Entry& a, const Entry& b) { return a.dn == b.dn; }),
-            all.end());
+  std::ranges::sort(all, {}, &Entry::dn);
+  all.erase(std::ranges::unique(all, {}, &Entry::dn).begin(), all.end());
   return all;
 }
 

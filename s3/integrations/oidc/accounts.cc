@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "catalog/records/records.h"
 #include "client/object/object_lister.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
@@ -20,10 +21,6 @@ namespace {
 
 constexpr char kLoginKeyName[] = "console login";
 constexpr size_t kLoginKeyPartBytes = 8;
-
-absl::Status UnlessMissing(const absl::Status& status) {
-  return absl::IsNotFound(status) ? absl::OkStatus() : status;
-}
 
 }  // namespace
 
@@ -57,7 +54,7 @@ absl::Status Accounts::ExtendKeys(const client::User& user, uint64_t previous_ex
   absl::Status first;
   for (const client::AccessKey& key : keys) {
     if (key.expires_unix_ms == previous_expiry && !key.secret.empty())
-      first.Update(UnlessMissing(keys_.Change(key.id, extend).status()));
+      first.Update(client::IgnoreNotFound(keys_.Change(key.id, extend).status()));
   }
   return first;
 }
@@ -83,15 +80,14 @@ absl::Status Accounts::Update(const std::string& provider, const Identity& ident
   const absl::StatusOr<client::User> stored = users_.Change(wanted.name, change);
   if (stored.ok()) return ExtendKeys(*stored, previous_expiry);
   const absl::Status& changed = stored.status();
-  if (!absl::IsNotFound(changed) || !logged_in_at.has_value()) return UnlessMissing(changed);
+  if (!absl::IsNotFound(changed) || !logged_in_at.has_value())
+    return client::IgnoreNotFound(changed);
   const absl::Status created = users_.Create(wanted).status();
   return absl::IsAlreadyExists(created) ? users_.Change(wanted.name, change).status() : created;
 }
 
 absl::StatusOr<std::vector<std::string>> Accounts::NamesAfter(const std::string& prefix) {
-  client::ListOptions list;
-  list.prefix = prefix;
-  client::ObjectLister lister = client_.Lister(list);
+  client::ObjectLister lister = client_.Lister({.prefix = prefix});
   std::vector<std::string> names;
   do {
     ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
@@ -119,14 +115,15 @@ absl::Status Accounts::SetRole(const std::string& provider,
   };
   ASSIGN_OR_RETURN(const std::vector<std::string> names, UsersOf(provider));
   for (const std::string& name : names) {
-    RETURN_IF_ERROR(UnlessMissing(users_.Change(name, change).status()));
+    RETURN_IF_ERROR(client::IgnoreNotFound(users_.Change(name, change).status()));
   }
   return absl::OkStatus();
 }
 
 absl::StatusOr<uint64_t> Accounts::RemoveAll(const std::string& provider) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, UsersOf(provider));
-  for (const std::string& name : names) RETURN_IF_ERROR(UnlessMissing(users_.Remove(name)));
+  for (const std::string& name : names)
+    RETURN_IF_ERROR(client::IgnoreNotFound(users_.Remove(name)));
   return names.size();
 }
 
@@ -160,8 +157,8 @@ absl::StatusOr<client::AccessKey> Accounts::CreateLoginKey(const std::string& us
 
 absl::Status Accounts::RemoveLoginKey(const std::string& id) {
   const absl::StatusOr<client::AccessKey> key = keys_.Get(id);
-  if (!key.ok()) return UnlessMissing(key.status());
-  return key->name == kLoginKeyName ? UnlessMissing(keys_.Remove(id)) : absl::OkStatus();
+  if (!key.ok()) return client::IgnoreNotFound(key.status());
+  return key->name == kLoginKeyName ? client::IgnoreNotFound(keys_.Remove(id)) : absl::OkStatus();
 }
 
 }  // namespace ballast::s3::oidc

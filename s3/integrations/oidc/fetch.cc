@@ -10,7 +10,6 @@
 #include "catalog/protocol/curl_handles.h"
 #include "common/base/status_macros.h"
 #include "common/cli/text_file.h"
-#include "common/env/files/system_authorities.h"
 
 namespace ballast::s3::oidc {
 namespace {
@@ -59,25 +58,17 @@ absl::StatusOr<FetchResponse> Fetch(const FetchRequest& request) {
     curl.AddHeader("Authorization: Bearer " + pod.token);
     curl.TrustCertificates(pod.certificates + "\n");
   } else if (!request.certificates.empty()) {
-    const std::string system = cli::ReadTextFile(SystemAuthoritiesFile()).value_or("");
-    curl.TrustCertificates(absl::StrCat(request.certificates, "\n", system));
+    curl.TrustCertificates(WithSystemAuthorities(request.certificates));
   }
   curl.Set(CURLOPT_TIMEOUT_MS, CurlNumber{kFetchTimeoutMs});
   curl.Set(CURLOPT_USERAGENT, "ballast");
   curl.CollectBody(response.body);
-  curl.Start();
-  int count = 0;
-  while (curl_multi_perform(connections.handle(), &count) == CURLM_OK) {
-    if (const CURLMsg* const message = curl_multi_info_read(connections.handle(), &count)) {
-      const CURLcode code = message->data.result;
-      if (code == CURLE_WRITE_ERROR) return absl::UnavailableError("the response exceeds 1 MiB");
-      if (code != CURLE_OK) return absl::UnavailableError(curl_easy_strerror(code));
-      response.status = curl.http_status();
-      return response;
-    }
-    curl_multi_poll(connections.handle(), nullptr, 0, kFetchTimeoutMs, nullptr);
-  }
-  return absl::UnavailableError("libcurl failed");
+  const std::optional<CURLcode> code = curl.Perform([] { return false; });
+  if (!code.has_value()) return absl::UnavailableError("libcurl failed");
+  if (code == CURLE_WRITE_ERROR) return absl::UnavailableError("the response exceeds 1 MiB");
+  if (code != CURLE_OK) return absl::UnavailableError(curl_easy_strerror(*code));
+  response.status = curl.http_status();
+  return response;
 }
 
 }  // namespace ballast::s3::oidc

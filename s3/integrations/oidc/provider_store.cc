@@ -95,8 +95,7 @@ bool KeepsSessions(Provider before, const Provider& after) {
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> ProviderStore::Names() {
-  client::ListOptions list;
-  list.prefix = RecordKey("");
+  const client::ListOptions list{.prefix = RecordKey("")};
   ASSIGN_OR_RETURN(const auto page, client_.Lister(list).Next(kListPageMax));
   std::vector<std::string> names;
   for (const v1::ObjectInfo& object : page) {
@@ -217,9 +216,7 @@ absl::StatusOr<bool> ProviderStore::Withdraw(const std::string& name, const std:
 
 absl::StatusOr<uint64_t> ProviderStore::Remove(const std::string& name) {
   if (!IsProviderName(name)) return NoSuchProvider(name);
-  if (const absl::Status status = WithdrawnProviders(client_).Remove(name);
-      !absl::IsNotFound(status))
-    RETURN_IF_ERROR(status);
+  RETURN_IF_ERROR(client::IgnoreNotFound(WithdrawnProviders(client_).Remove(name)));
   // The record goes first: without it, no session or user of the provider works.
   const absl::Status status = client::Records(client_, kProviderDirectory).Remove(name);
   if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
