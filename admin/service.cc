@@ -35,7 +35,7 @@
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_views.pb.h"
 #include "protos/errors.pb.h"
-#include "s3/api/access/request_context.h"
+#include "s3/api/access/permissions.h"
 #include "s3/router.h"
 
 namespace ballast::admin {

@@ -12,7 +12,7 @@ ballast_library(s3_logic
     http/message.cc http/own_certificate.cc http/server.cc
     integrations/brokers/settings.cc
     integrations/ldap/person.cc integrations/ldap/settings.cc
-    integrations/oidc/provider.cc integrations/oidc/relying_party.cc integrations/oidc/service_accounts.cc
+    integrations/oidc/provider.cc integrations/oidc/relying_party.cc
     observe/line_queue.cc observe/request_lines.cc observe/request_log.cc observe/request_metrics.cc
     observe/tracer.cc
   DEPS ballast_cjose catalog_logic common_metrics Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
@@ -24,17 +24,17 @@ if(BALLAST_GRPC)
       waiting_endpoint.cc
       admission/admission.cc
       api/arguments.cc api/call.cc
-      api/access/permissions.cc api/access/request_context.cc api/access/rights.cc api/access/sts.cc
+      api/access/permissions.cc api/access/rights.cc api/access/sts.cc
       api/access/user_cache.cc
       api/buckets/access.cc api/buckets/bucket.cc api/buckets/settings.cc
       api/objects/copy.cc api/objects/delete.cc api/objects/encryption.cc api/objects/get.cc api/objects/list.cc
-      api/objects/multipart.cc api/objects/put.cc api/objects/replicas.cc api/objects/streams.cc
+      api/objects/multipart.cc api/objects/put.cc api/objects/replicas.cc
       api/objects/versions.cc
       config/config_watch.cc config/endpoint_flags.cc config/openid_settings.cc
       events/delivery_round.cc events/listener.cc events/notifier.cc events/read_events.cc
       events/webhook_sender.cc
       integrations/brokers/amqp_session.cc
-      integrations/brokers/kafka_producer.cc integrations/brokers/sender.cc
+      integrations/brokers/sender.cc
       integrations/ldap/accounts.cc integrations/ldap/connection.cc integrations/ldap/directory.cc
       integrations/ldap/lookup.cc
       integrations/oidc/accounts.cc integrations/oidc/fetch.cc integrations/oidc/provider_store.cc

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-
 #include <string>
 #include <utility>
+
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"

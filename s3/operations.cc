@@ -18,7 +18,6 @@
 #include "s3/api/objects/encryption.h"
 #include "s3/api/objects/list.h"
 #include "s3/api/objects/replicas.h"
-#include "s3/events/listener.h"
 
 namespace ballast::s3 {
 namespace {

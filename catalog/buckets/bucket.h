@@ -23,7 +23,7 @@ struct BucketAccess;
 }  // namespace iam
 struct View;
 
-// Each stored member belongs to a row of model/setting_table.cc.
+// Each stored member belongs to a row of catalog/documents/setting_table.cc.
 struct Bucket {
   std::string name;
   uint64_t created_unix_ms = 0;
@@ -39,7 +39,7 @@ struct Bucket {
   // Some shards may not have the current settings of ChangeRules yet.
   bool rules_pending = false;
   uint64_t quota_bytes = 0;  // 0: none
-  // Change these and public_read through model/stored_access.h.
+  // Change these and public_read through stored_access.h.
   std::string owner = "";                // a user; empty: the store's own account
   std::string acl = "";                  // empty: the default, by owner and public_read
   std::string policy = "";               // JSON
@@ -63,10 +63,10 @@ struct Bucket {
   std::string snapshots = "";
   std::string replication = "";
   std::string view = "";  // JSON; not empty: this is a read-only view of another bucket
-  // When it had its name, alternately from and until; see model/undo_window.h. Empty: since its creation.
+  // When it had its name, alternately from and until; see deleted_buckets.h. Empty: since its creation.
   std::vector<uint64_t> periods_unix_ms = {};
 
-  // Not stored. Set if a request reads an earlier state of this bucket through a view (model/views.h).
+  // Not stored. Set if a request reads an earlier state of this bucket through a view (views.h).
   std::shared_ptr<const View> through = nullptr;
 
   // Stored. Set by `replicate promote`: the owners and grants that replicas arrived with are in force.

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "catalog/buckets/buckets.h"
-
 #include <algorithm>
 #include <atomic>
 #include <deque>
@@ -21,6 +19,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "catalog/buckets/bucket.h"
+#include "catalog/buckets/buckets.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/documents/setting_table.h"
 #include "catalog/objects/object_facts.h"

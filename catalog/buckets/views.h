@@ -37,7 +37,7 @@ std::string CompactTime(uint64_t unix_ms);
 absl::Status CheckSnapshotName(absl::string_view name);
 
 // Views: bucket names under which an earlier state of another bucket can be read (docs/s3/versioning.md#snapshots-and-views). A listed
-// view has a bucket record with nothing but Bucket::view. Any other follows from its name (view_name.h).
+// view has a bucket record with nothing but Bucket::view. Any other follows from its name.
 
 struct View {
   std::string name;

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <optional>
+#include <pugixml.hpp>
 #include <string>
 #include <vector>
 
-#include <pugixml.hpp>
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 

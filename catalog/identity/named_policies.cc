@@ -8,7 +8,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/records/decoded_records.h"
-#include "catalog/records/identity_checks.h"
 #include "catalog/records/records.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"

@@ -13,7 +13,6 @@
 #include "catalog/identity/access_keys.h"
 #include "catalog/records/decoded_records.h"
 #include "catalog/records/envelope.h"
-#include "catalog/records/identity_checks.h"
 #include "catalog/records/parallel_calls.h"
 #include "catalog/records/records.h"
 #include "common/base/status_macros.h"

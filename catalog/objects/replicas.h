@@ -33,7 +33,7 @@ inline constexpr char kForeignHeader[] = "x-amz-ballast-foreign";
 inline constexpr char kEntriesHeader[] = "x-amz-ballast-entries";
 // Completes an upload as if it had been one PUT: its ETag and checksum, encoded like tags.
 inline constexpr char kWholeHeader[] = "x-amz-ballast-whole";
-// The body is the stored bytes of an SSE-C object (model/ciphertext_entries.h). In the response to
+// The body is the stored bytes of an SSE-C object (ciphertext_entries.h). In the response to
 // GetBucketVersioning, it says that the store accepts them.
 inline constexpr char kCiphertextHeader[] = "x-amz-ballast-ciphertext";
 // Begins an upload that an import can find again.

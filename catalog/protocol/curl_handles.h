@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+
 #include "absl/functional/function_ref.h"
 
 // libcurl's handles, with the settings that all outgoing requests share. Concurrency: none.

@@ -162,4 +162,9 @@ class RecordCache {
   bool listing_ ABSL_GUARDED_BY(mu_) = false;
 };
 
+bool IsUserRecord(const std::string& text);
+bool IsGroupRecord(const std::string& text);
+bool IsPolicyRecord(const std::string& text);
+bool IsAccessKeyRecord(const std::string& text);
+
 }  // namespace ballast::client

@@ -2,9 +2,9 @@
 #include "catalog/records/sealed_records.h"
 
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <utility>
 
-#include <ranges>
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"

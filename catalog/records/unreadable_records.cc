@@ -20,7 +20,6 @@
 #include "catalog/objects/object_facts.h"
 #include "catalog/records/decoded_records.h"
 #include "catalog/records/envelope.h"
-#include "catalog/records/identity_checks.h"
 #include "catalog/records/records.h"
 #include "catalog/records/storage.h"
 #include "client/health/findings.h"

@@ -9,9 +9,9 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "catalog/protocol/response.h"
 #include "common/base/byte_units.h"
-#include "s3/admission/options.h"
 
 namespace ballast::metrics {
 class Samples;
@@ -19,10 +19,17 @@ class Samples;
 
 namespace ballast::s3 {
 
+struct AdmissionOptions {
+  // How long a request may wait. Most SDKs give up after 60 s of silence.
+  absl::Duration deadline = absl::Seconds(50);
+  uint32_t requests_max = 0;  // in flight in each lane; 0: only the adaptive limit
+  uint32_t queued_max = 0;    // waiting and paused requests; 0: from the memory budget
+};
+
 // The content that a request moves.
 struct Work {
   // A listener never ends, so it takes no slot; only their number is limited.
-  // The last two are made by document_work.h.
+  // The last two are made by the functions at the end of this file.
   enum class Kind {
     kMetadata,
     kUpload,

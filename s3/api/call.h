@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <pugixml.hpp>
@@ -21,7 +22,6 @@
 #include "s3/api/arguments.h"
 #include "s3/api/dialect.h"
 #include "s3/api/entry_outcome.h"
-#include "s3/api/objects/streams.h"
 #include "s3/api/options.h"
 #include "s3/auth/authenticator.h"
 #include "s3/body/checksum.h"
@@ -30,6 +30,13 @@ namespace ballast::s3 {
 
 class KeyRingStore;
 class Throttle;
+
+struct BodyLimits {
+  uint64_t bytes_min = 0;
+  uint64_t bytes_max = UINT64_MAX;
+  // Asked with the number of bytes read so far; its error ends the body.
+  std::function<absl::Status(uint64_t)> admit = nullptr;
+};
 
 // A request that was routed, authorized and parsed, and what its handler needs.
 struct Call {
@@ -64,7 +71,7 @@ struct Call {
   AdmissionTicket* ticket = nullptr;       // null: it does not queue
   // The version that was read, if the bucket has rules for reads.
   std::optional<v1::ObjectInfo> accessed = std::nullopt;
-  std::map<uint64_t, std::string> kept_ids = {};  // see kept_ids.h
+  std::map<uint64_t, std::string> kept_ids = {};  // see objects/replicas.h
 
   const Dialect* dialect = &Dialect::Amazon();
   // Whether it comes from an application, to the S3 port of a store that replaces MinIO.

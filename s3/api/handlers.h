@@ -88,4 +88,9 @@ absl::Status DeleteOwnershipControls(Call& call);
 absl::Status PutPublicAccessBlock(Call& call);
 absl::Status DeletePublicAccessBlock(Call& call);
 
+// events/listener.cc
+// MinIO's ListenBucketNotification and ListenNotification (docs/s3/notifications.md#watch-a-bucket). Streams events until
+// the client leaves or loses its right. If events were missed, it closes the connection without ending the body.
+absl::Status ListenForEvents(Call& call);
+
 }  // namespace ballast::s3

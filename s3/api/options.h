@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/env/clock.h"
-#include "s3/admission/options.h"
+#include "s3/admission/admission.h"
 #include "s3/http/server.h"
 
 namespace ballast::s3 {

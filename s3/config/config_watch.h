@@ -86,7 +86,7 @@ class Watcher final : public RequestObserver {
   PeriodicJob job_;
 };
 
-// What the applied keys of model/minio_config.h do. A bad entry affects no other.
+// What the applied keys of catalog/config/minio_config.h do. A bad entry affects no other.
 
 inline constexpr char kConsoleUrl[] = "MINIO_BROWSER_REDIRECT_URL";
 

@@ -15,8 +15,8 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "s3/integrations/oidc/fetch.h"
+#include "s3/integrations/oidc/provider.h"
 #include "s3/integrations/oidc/provider_store.h"
-#include "s3/integrations/oidc/service_accounts.h"
 
 namespace ballast::s3 {
 namespace {

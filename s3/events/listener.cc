@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "s3/events/listener.h"
 
 #include <map>
 #include <string>
@@ -19,6 +18,7 @@
 #include "common/types/objects/events.h"
 #include "common/types/objects/key.h"
 #include "s3/api/access/permissions.h"
+#include "s3/api/handlers.h"
 #include "s3/events/delivery_round.h"
 
 namespace ballast::s3 {

@@ -15,7 +15,7 @@
 #include "common/env/clock.h"
 #include "common/env/memory_budget.h"
 #include "common/types/objects/events.h"
-#include "s3/api/access/request_context.h"
+#include "s3/api/access/permissions.h"
 #include "s3/events/delivery_round.h"
 #include "s3/events/webhook_sender.h"
 

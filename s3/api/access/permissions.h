@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "catalog/documents/acl.h"
 #include "catalog/documents/tags.h"
+#include "catalog/policy/context.h"
 #include "s3/api/call.h"
 
 namespace ballast::s3 {
@@ -93,5 +94,21 @@ absl::StatusOr<bool> IgnoresInitialAcl(const Call& call, const RequestedAcl& acl
 // NotImplemented, as from MinIO, if `grants` give others than the owner more than `present` do.
 absl::Status CheckAclChange(const Call& call, absl::string_view owner, const iam::Grants& present,
                             const iam::Grants& grants);
+
+// The condition keys that a request supplies. The address and TLS are those of the connection, or what a
+// trusted proxy says. The keys of the principal and the stored object are the evaluator's.
+iam::Context ContextOf(const Call& call);
+
+// The address of the request's peer, without port or zone.
+absl::string_view SourceAddressOf(const Request& request);
+
+// The tags that the request gives to a new object; none if they are invalid, which its handler reports.
+Tags RequestedTags(const Call& call);
+void AddRequestTags(const Tags& tags, iam::Context& context);
+
+// For the lock that a request sets. A part of a day counts as a day.
+void AddLockKeys(const v1::ObjectLock& lock, uint64_t now_unix_ms, iam::Context& context);
+// The keys that every HTTP request has.
+void AddConnectionKeys(const Request& request, iam::Context& context);
 
 }  // namespace ballast::s3

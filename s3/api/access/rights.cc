@@ -20,8 +20,8 @@
 #include "s3/integrations/ldap/accounts.h"
 #include "s3/integrations/ldap/directory.h"
 #include "s3/integrations/oidc/accounts.h"
+#include "s3/integrations/oidc/provider.h"
 #include "s3/integrations/oidc/providers.h"
-#include "s3/integrations/oidc/service_accounts.h"
 
 namespace ballast::s3 {
 namespace {

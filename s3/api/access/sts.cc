@@ -17,7 +17,6 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "s3/api/access/permissions.h"
-#include "s3/api/access/request_context.h"
 #include "s3/integrations/ldap/accounts.h"
 #include "s3/integrations/ldap/directory.h"
 #include "s3/integrations/oidc/providers.h"

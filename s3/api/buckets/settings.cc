@@ -27,7 +27,7 @@
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
-#include "s3/api/access/request_context.h"
+#include "s3/api/access/permissions.h"
 
 namespace ballast::s3 {
 namespace {

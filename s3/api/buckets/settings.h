@@ -54,7 +54,7 @@ absl::Status CheckEdited(const Call& call, const Bucket& bucket);
 absl::Status CheckEdited(const Call& call, const v1::ObjectInfo& object);
 
 // The handlers of a bucket setting that is one XML document, by the row of the request's sub-resource in
-// model/setting_table.h. Defined in bucket.cc.
+// catalog/documents/setting_table.h. Defined in bucket.cc.
 
 absl::Status GetBucketSetting(Call& call);
 absl::Status PutBucketSetting(Call& call);

@@ -11,12 +11,14 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/types/span.h"
 #include "catalog/documents/tags.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/protocol/media_types.h"
 #include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/xml.h"
+#include "client/public/source.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "s3/api/access/permissions.h"
@@ -24,7 +26,6 @@
 #include "s3/api/handlers.h"
 #include "s3/api/objects/encryption.h"
 #include "s3/api/objects/replicas.h"
-#include "s3/api/objects/streams.h"
 #include "s3/api/objects/versions.h"
 #include "s3/body/payload.h"
 
@@ -104,6 +105,52 @@ absl::Status SendFormResponse(Call& call, const ObjectName& name, const std::str
   AddText(root, "ETag", etag);
   return SendXml(call, ToText(document), 201);
 }
+
+// A request's body as what a Put reads. `length` if it is known. The body's end, which says that its checksums are
+// right, is read before the source ends: so nothing is stored of a body that is wrong.
+class BodySource final : public client::Source {
+ public:
+  BodySource(BodyReader& body, std::optional<uint64_t> length, BodyLimits limits)
+      : body_(body), length_(length), limits_(std::move(limits)) {}
+
+  bool rereadable() const override { return false; }
+  std::optional<uint64_t> size_bytes() const override { return length_; }
+  absl::StatusOr<size_t> ReadAt(uint64_t, char* out, size_t bytes,
+                                const client::Cancellation&) override {
+    size_t filled = 0;
+    while (filled < bytes && !ended_) {
+      ASSIGN_OR_RETURN(const size_t got, body_.Read(absl::MakeSpan(out + filled, bytes - filled)));
+      ended_ = got == 0;
+      filled += got;
+      read_ += got;
+      if (read_ > length_.value_or(limits_.bytes_max) || read_ > limits_.bytes_max) {
+        return MakeError(length_.has_value() ? kInvalidRequest : kEntityTooLarge,
+                         "the body is longer than allowed or declared");
+      }
+    }
+    if (limits_.admit) RETURN_IF_ERROR(limits_.admit(read_));
+    return filled;
+  }
+  // A length that was told may have been reached without a look at the end.
+  absl::Status CheckUnchanged() override {
+    char more = 0;
+    while (!ended_) {
+      ASSIGN_OR_RETURN(const size_t got, body_.Read(absl::MakeSpan(&more, 1)));
+      ended_ = got == 0;
+      if (!ended_) return MakeError(kInvalidRequest, "the body is longer than declared");
+    }
+    return read_ < limits_.bytes_min
+               ? MakeError(kEntityTooSmall, "the body is shorter than allowed")
+               : absl::OkStatus();
+  }
+
+ private:
+  BodyReader& body_;
+  const std::optional<uint64_t> length_;
+  const BodyLimits limits_;
+  uint64_t read_ = 0;
+  bool ended_ = false;
+};
 
 }  // namespace
 
@@ -229,7 +276,7 @@ absl::Status Content::OpenSource(Call& call, std::optional<uint64_t> length) {
   RETURN_IF_ERROR(claim_->GrowTo(length.value_or(0)));
   BodyLimits limits = call.file_limits;
   limits.admit = [claim = claim_.get()](uint64_t bytes) { return claim->GrowTo(bytes); };
-  source_ = MakeBodySource(*payload_, length, std::move(limits));
+  source_ = std::make_unique<BodySource>(*payload_, length, std::move(limits));
   if (target_.key.has_value()) {
     source_ = MakeEncryptingSource(std::move(source_), *target_.key, target_.part_number);
   }

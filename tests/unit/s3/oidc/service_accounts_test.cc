@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "s3/integrations/oidc/service_accounts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_join.h"
 #include "catalog/protocol/s3_error.h"
+#include "s3/integrations/oidc/provider.h"
 
 namespace ballast::s3::oidc {
 namespace {
