@@ -88,6 +88,16 @@ absl::string_view UndecidedText() {
   return client::PublicText(client::StopObstacle::Kind::kUnknown);
 }
 
+constexpr absl::Duration kProbeTimeout = absl::Seconds(2);
+constexpr absl::Duration kControllerProbeTimeout = absl::Milliseconds(300);
+constexpr absl::Duration kProbeInterval = absl::Seconds(1);
+
+bool AcceptsWrites(const v1::ServerStatus& server) {
+  return server.liveness() == v1::LIVENESS_ALIVE &&
+         server.admin_state() == v1::SERVER_STATE_ACTIVE && !server.no_placement() &&
+         server.health() == "ok" && !client::IsDiskFull(server);
+}
+
 }  // namespace
 
 StopChecks::StopChecks(client::Client& client, uint32_t node_id)
@@ -190,20 +200,6 @@ SteadyTime StopChecks::Count(uint32_t node_id, client::StopEvidence& evidence) {
   const SteadyTime end = RealClock().SteadyNow();
   return end + std::max(kStopCheckRestMin, kRestPerCount * (end - begin));
 }
-
-namespace {
-
-constexpr absl::Duration kProbeTimeout = absl::Seconds(2);
-constexpr absl::Duration kControllerProbeTimeout = absl::Milliseconds(300);
-constexpr absl::Duration kProbeInterval = absl::Seconds(1);
-
-bool AcceptsWrites(const v1::ServerStatus& server) {
-  return server.liveness() == v1::LIVENESS_ALIVE &&
-         server.admin_state() == v1::SERVER_STATE_ACTIVE && !server.no_placement() &&
-         server.health() == "ok" && !client::IsDiskFull(server);
-}
-
-}  // namespace
 
 std::optional<HealthRoute> FindHealthRoute(const Request& request, const ObjectName& name,
                                            const Query& query) {

@@ -200,6 +200,55 @@ std::string OriginOf(const Request& request) {
   return absl::StrCat(tls ? "https://" : "http://", PrintableText(request.Get("host")));
 }
 
+// Sessions cost nothing to create, so they count as their access key or OpenID subject.
+std::string FairShareOf(const Call& call) {
+  if (call.principal.anonymous()) return absl::StrCat("bucket ", call.bucket.name);
+  if (!call.principal.in_session) return call.caller.access_key_id;
+  const absl::StatusOr<Session> session = ReadSessionToken(call.caller.session_token);
+  return session.ok() && !absl::StartsWith(session->parent_id, kProviderParent)
+             ? session->parent_id
+             : absl::StrCat("user ", call.principal.account);
+}
+
+// Without the framing of AWS; absent if it is unknown.
+std::optional<uint64_t> BodyBytesOf(const Request& request) {
+  if (uint64_t bytes = 0; !request.content_length.has_value() &&
+                          absl::StartsWith(request.Get("x-amz-content-sha256"), "STREAMING-") &&
+                          absl::SimpleAtoi(request.Get("x-amz-decoded-content-length"), &bytes)) {
+    return bytes;
+  }
+  return request.content_length;
+}
+
+// Downloads and copies enter again when they have found their object, and listings if they are long.
+Work WorkOfHead(const Operation& operation, const Request& request) {
+  using enum Operation::Body;
+  if (operation.subresource == "events") return {Work::Kind::kListener};
+  if (absl::StartsWith(operation.name, "List")) return ListingWork();
+  if (operation.body == kDocument && request.body != nullptr) return XmlWork(BodyBytesOf(request));
+  if (operation.body != kContent && operation.body != kForm) return {};
+  return {operation.subresource.empty() ? Work::Kind::kUpload : Work::Kind::kUploadPart,
+          BodyBytesOf(request)};
+}
+
+// Every request has a copy of its bucket, and these documents can have a MiB together. Only the
+// operations on them need their text; the others can still tell whether the bucket has one.
+void DropOtherDocuments(const Operation& operation, Bucket& bucket) {
+  const auto drop = [&operation](absl::string_view subresource, std::string& text) {
+    if (operation.subresource != subresource && !text.empty()) std::string("<omitted/>").swap(text);
+  };
+  drop("cors", bucket.cors);
+  drop("lifecycle", bucket.lifecycle);
+  drop("website", bucket.website);
+}
+
+void RemovePolicyAndQuota(Bucket& bucket) {
+  auto access = std::make_shared<iam::BucketAccess>(*bucket.access);
+  access->policy = nullptr;
+  bucket.access = std::move(access);
+  bucket.quota_bytes = 0;
+}
+
 }  // namespace
 
 Router::Router(const EndpointOptions& options, client::Client& client, Buckets& buckets)
@@ -626,52 +675,6 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
   return ConcealFailure(call, status);
 }
 
-namespace {
-
-// Sessions cost nothing to create, so they count as their access key or OpenID subject.
-std::string FairShareOf(const Call& call) {
-  if (call.principal.anonymous()) return absl::StrCat("bucket ", call.bucket.name);
-  if (!call.principal.in_session) return call.caller.access_key_id;
-  const absl::StatusOr<Session> session = ReadSessionToken(call.caller.session_token);
-  return session.ok() && !absl::StartsWith(session->parent_id, kProviderParent)
-             ? session->parent_id
-             : absl::StrCat("user ", call.principal.account);
-}
-
-// Without the framing of AWS; absent if it is unknown.
-std::optional<uint64_t> BodyBytesOf(const Request& request) {
-  if (uint64_t bytes = 0; !request.content_length.has_value() &&
-                          absl::StartsWith(request.Get("x-amz-content-sha256"), "STREAMING-") &&
-                          absl::SimpleAtoi(request.Get("x-amz-decoded-content-length"), &bytes)) {
-    return bytes;
-  }
-  return request.content_length;
-}
-
-// Downloads and copies enter again when they have found their object, and listings if they are long.
-Work WorkOfHead(const Operation& operation, const Request& request) {
-  using enum Operation::Body;
-  if (operation.subresource == "events") return {Work::Kind::kListener};
-  if (absl::StartsWith(operation.name, "List")) return ListingWork();
-  if (operation.body == kDocument && request.body != nullptr) return XmlWork(BodyBytesOf(request));
-  if (operation.body != kContent && operation.body != kForm) return {};
-  return {operation.subresource.empty() ? Work::Kind::kUpload : Work::Kind::kUploadPart,
-          BodyBytesOf(request)};
-}
-
-// Every request has a copy of its bucket, and these documents can have a MiB together. Only the
-// operations on them need their text; the others can still tell whether the bucket has one.
-void DropOtherDocuments(const Operation& operation, Bucket& bucket) {
-  const auto drop = [&operation](absl::string_view subresource, std::string& text) {
-    if (operation.subresource != subresource && !text.empty()) std::string("<omitted/>").swap(text);
-  };
-  drop("cors", bucket.cors);
-  drop("lifecycle", bucket.lifecycle);
-  drop("website", bucket.website);
-}
-
-}  // namespace
-
 RateLimiter::Options Router::RateLimiterOptions() {
   // Several times what a waiting connection takes, because the queue has the same budget.
   constexpr uint64_t kBytesPerWaiter = KiB(512);
@@ -765,17 +768,6 @@ absl::StatusOr<int> Router::AddCorsHeaders(Exchange& exchange) {
   for (const auto& [name, value] : headers) exchange.response.AddHeader(name, value);
   return by_default ? 204 : 200;
 }
-
-namespace {
-
-void RemovePolicyAndQuota(Bucket& bucket) {
-  auto access = std::make_shared<iam::BucketAccess>(*bucket.access);
-  access->policy = nullptr;
-  bucket.access = std::move(access);
-  bucket.quota_bytes = 0;
-}
-
-}  // namespace
 
 absl::Status Router::Delegate(const Delegated& delegated,
                               std::function<absl::Status(Call&)> handler) {

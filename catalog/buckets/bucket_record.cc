@@ -56,6 +56,30 @@ json ToJson(const Bucket& bucket) {
   return record;
 }
 
+constexpr size_t kLargeRecordBytes = KiB(32);
+constexpr uint64_t kUsableBytesPerTurn = MiB(128);
+constexpr absl::Duration kTurnWaitMax = absl::Seconds(50);
+
+struct LargeBuckets {
+  std::atomic<bool> any = false;  // spares most stores the lock
+  std::mutex mu;
+  std::set<std::string> names;
+  Semaphore turns{static_cast<unsigned>(
+      std::clamp<uint64_t>(ProcessMemoryBudget().usable_bytes / kUsableBytesPerTurn, 2, 1024))};
+};
+
+LargeBuckets& LargeBucketsOfProcess() {
+  static auto* const buckets = new LargeBuckets;
+  return *buckets;
+}
+
+bool IsLargeBucket(const std::string& name) {
+  LargeBuckets& large = LargeBucketsOfProcess();
+  if (!large.any) return false;
+  const std::lock_guard<std::mutex> lock(large.mu);
+  return large.names.contains(name);
+}
+
 }  // namespace
 
 client::MetadataPairs BucketAttributes(const Bucket& bucket) {
@@ -122,34 +146,6 @@ absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& 
   }
   return bucket;
 }
-
-namespace {
-
-constexpr size_t kLargeRecordBytes = KiB(32);
-constexpr uint64_t kUsableBytesPerTurn = MiB(128);
-constexpr absl::Duration kTurnWaitMax = absl::Seconds(50);
-
-struct LargeBuckets {
-  std::atomic<bool> any = false;  // spares most stores the lock
-  std::mutex mu;
-  std::set<std::string> names;
-  Semaphore turns{static_cast<unsigned>(
-      std::clamp<uint64_t>(ProcessMemoryBudget().usable_bytes / kUsableBytesPerTurn, 2, 1024))};
-};
-
-LargeBuckets& LargeBucketsOfProcess() {
-  static auto* const buckets = new LargeBuckets;
-  return *buckets;
-}
-
-bool IsLargeBucket(const std::string& name) {
-  LargeBuckets& large = LargeBucketsOfProcess();
-  if (!large.any) return false;
-  const std::lock_guard<std::mutex> lock(large.mu);
-  return large.names.contains(name);
-}
-
-}  // namespace
 
 void NoteBucketRecordBytes(const std::string& name, size_t bytes) {
   LargeBuckets& large = LargeBucketsOfProcess();

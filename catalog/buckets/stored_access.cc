@@ -76,6 +76,14 @@ std::map<std::string, std::string> NamesakesOf(const Bucket& bucket) {
   return ids;
 }
 
+void WarnIfRefused(absl::string_view kind, const std::string& name, const std::string& policy) {
+  if (policy.empty()) return;
+  const absl::Status status = iam::ParsePolicy(policy, kind == "bucket" ? name : "").status();
+  if (status.ok()) return;
+  LogWarning("s3.ineffective_deny",
+             {{"policy_of", kind}, {"name", name}, {"problem", status.message()}});
+}
+
 }  // namespace
 
 absl::string_view LocalAccount(const iam::BucketAccess& bucket, absl::string_view sent) {
@@ -181,18 +189,6 @@ client::MetadataPairs GrantEntries(const iam::BucketAccess& bucket, absl::string
   return {{kObjectGrantsName, is_default ? kDefaultAccess : iam::EncodeGrants(grants)},
           {kAclName, is_public ? kPublicRead : kPrivate}};
 }
-
-namespace {
-
-void WarnIfRefused(absl::string_view kind, const std::string& name, const std::string& policy) {
-  if (policy.empty()) return;
-  const absl::Status status = iam::ParsePolicy(policy, kind == "bucket" ? name : "").status();
-  if (status.ok()) return;
-  LogWarning("s3.ineffective_deny",
-             {{"policy_of", kind}, {"name", name}, {"problem", status.message()}});
-}
-
-}  // namespace
 
 absl::Status WarnOfIneffectiveDenies(client::Client& client, Buckets& buckets) {
   const auto warn = [](const Bucket& bucket) {

@@ -70,6 +70,21 @@ absl::StatusOr<Bucket> OpenView(Buckets& buckets, View view, Freshness freshness
   return SeenThrough(std::move(view), std::move(bucket));
 }
 
+// An empty list stays in the record, so that the shards keep the revision of the bucket's rules.
+void StoreSnapshots(const std::vector<Snapshot>& snapshots, Bucket& bucket) {
+  nlohmann::json list = nlohmann::json::array();
+  for (const Snapshot& snapshot : snapshots) {
+    list.push_back({{"id", snapshot.id},
+                    {"name", snapshot.name},
+                    {"created_unix_ms", snapshot.created_unix_ms}});
+    if (snapshot.fork.empty()) continue;
+    list.back().update({{"fork", snapshot.fork},
+                        {"like_id", snapshot.like_id},
+                        {"at_unix_ms", snapshot.at_unix_ms}});
+  }
+  bucket.snapshots = list.dump();
+}
+
 }  // namespace
 
 absl::Status BindView(View& view, const Bucket& bucket) {
@@ -284,25 +299,6 @@ absl::Status CheckSnapshotName(absl::string_view name) {
                                     "a snapshot name has 1 to 63 lower-case letters, digits, and "
                                     "single hyphens between them");
 }
-
-namespace {
-
-// An empty list stays in the record, so that the shards keep the revision of the bucket's rules.
-void StoreSnapshots(const std::vector<Snapshot>& snapshots, Bucket& bucket) {
-  nlohmann::json list = nlohmann::json::array();
-  for (const Snapshot& snapshot : snapshots) {
-    list.push_back({{"id", snapshot.id},
-                    {"name", snapshot.name},
-                    {"created_unix_ms", snapshot.created_unix_ms}});
-    if (snapshot.fork.empty()) continue;
-    list.back().update({{"fork", snapshot.fork},
-                        {"like_id", snapshot.like_id},
-                        {"at_unix_ms", snapshot.at_unix_ms}});
-  }
-  bucket.snapshots = list.dump();
-}
-
-}  // namespace
 
 uint64_t NewSnapshotId() {
   uint64_t id = 0;

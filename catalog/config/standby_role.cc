@@ -51,30 +51,6 @@ ReplacedStores& KnownReplacedStores() {
   return stores;
 }
 
-}  // namespace
-
-absl::Status RefreshReplaced(client::Client& client, client::Cancellation* cancel) {
-  const auto record = client::Records(client, kStandbyDirectory).Read(kRoleRecord, cancel);
-  if (!absl::IsNotFound(record.status())) RETURN_IF_ERROR(record.status());
-  nlohmann::json role = nlohmann::json::parse(record.ok() ? record->text : "", nullptr, false);
-  KnownReplacedStores().Set(client, role.is_object() && role["phase"] == "PHASE_REPLACED");
-  return absl::OkStatus();
-}
-
-absl::Status CheckNotReplaced(client::Client& client, absl::string_view bucket) {
-  if (!KnownReplacedStores().Contains(client)) return absl::OkStatus();
-  RETURN_IF_ERROR(RefreshReplaced(client, nullptr));
-  if (!KnownReplacedStores().Contains(client)) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const v1::WriteFence fence, client::ReadWriteFence(client));
-  if (absl::c_linear_search(fence.open_buckets(), bucket)) return absl::OkStatus();
-  return ballast::MakeError(
-      v1::REASON_STORE_MOVED,
-      absl::StrCat("the copy of this store has taken over; use ",
-                   fence.other_store().empty() ? "that" : fence.other_store()));
-}
-
-namespace {
-
 constexpr char kCopySourceDirectory[] = "s3/copy_sources";
 constexpr size_t kSourcesOfBucketMax = 256;
 constexpr size_t kReportedNameBytesMax = 255;
@@ -98,6 +74,26 @@ client::Records ReportsOfBucket(client::Client& client, const std::string& bucke
 }
 
 }  // namespace
+
+absl::Status RefreshReplaced(client::Client& client, client::Cancellation* cancel) {
+  const auto record = client::Records(client, kStandbyDirectory).Read(kRoleRecord, cancel);
+  if (!absl::IsNotFound(record.status())) RETURN_IF_ERROR(record.status());
+  nlohmann::json role = nlohmann::json::parse(record.ok() ? record->text : "", nullptr, false);
+  KnownReplacedStores().Set(client, role.is_object() && role["phase"] == "PHASE_REPLACED");
+  return absl::OkStatus();
+}
+
+absl::Status CheckNotReplaced(client::Client& client, absl::string_view bucket) {
+  if (!KnownReplacedStores().Contains(client)) return absl::OkStatus();
+  RETURN_IF_ERROR(RefreshReplaced(client, nullptr));
+  if (!KnownReplacedStores().Contains(client)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const v1::WriteFence fence, client::ReadWriteFence(client));
+  if (absl::c_linear_search(fence.open_buckets(), bucket)) return absl::OkStatus();
+  return ballast::MakeError(
+      v1::REASON_STORE_MOVED,
+      absl::StrCat("the copy of this store has taken over; use ",
+                   fence.other_store().empty() ? "that" : fence.other_store()));
+}
 
 std::string EncodeSourceReport(const SourceReport& report) {
   nlohmann::json fields = FieldsOfReport(report);

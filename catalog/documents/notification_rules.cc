@@ -144,6 +144,42 @@ absl::StatusOr<v1::Notifications> ParseSubscriptions(absl::string_view xml, bool
   return notifications;
 }
 
+using KindAndId = std::pair<absl::string_view, absl::string_view>;
+
+constexpr absl::string_view kReadQueuePrefix = "reads:";
+constexpr absl::string_view kAuditTargetPrefix = "audit:";
+
+KindAndId SplitEventTarget(absl::string_view target) {
+  if (!absl::StrContains(target, ':')) return {"webhook", target};
+  return absl::StrSplit(target, absl::MaxSplits(':', 1));
+}
+
+// Empty for an unknown kind.
+std::string JoinEventTarget(absl::string_view kind, absl::string_view id) {
+  if (kind == "webhook") return std::string(id);
+  const std::string target = absl::StrCat(kind, ":", id);
+  return IsBrokerTarget(target) ? target : "";
+}
+
+std::string DescribeEventRule(pugi::xml_node rule) {
+  std::string text = TextOf(rule, "Queue") + TextOf(rule, "Topic") + TextOf(rule, "CloudFunction");
+  for (const pugi::xml_node event : rule.children("Event"))
+    absl::StrAppend(&text, " ", event.child_value());
+  for (const pugi::xml_node filter : rule.child("Filter").child("S3Key").children("FilterRule"))
+    absl::StrAppend(&text, " ", TextOf(filter, "Name"), "=", filter.child_value("Value"));
+  return text.empty() ? rule.name() : text;
+}
+
+// MinIO matches the pattern PREFIX*SUFFIX, in which a further * beside that one changes nothing.
+void RemoveRedundantWildcards(pugi::xml_node rule) {
+  for (const pugi::xml_node filter : rule.child("Filter").child("S3Key").children("FilterRule")) {
+    const absl::string_view value = filter.child_value("Value");
+    const std::string plain(TextOf(filter, "Name") == "prefix" ? absl::StripSuffix(value, "*")
+                                                               : absl::StripPrefix(value, "*"));
+    filter.child("Value").text().set(plain.c_str());
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml) {
@@ -193,27 +229,6 @@ absl::string_view EventName(v1::EventType type) {
   }
   return "";
 }
-
-namespace {
-
-using KindAndId = std::pair<absl::string_view, absl::string_view>;
-
-constexpr absl::string_view kReadQueuePrefix = "reads:";
-constexpr absl::string_view kAuditTargetPrefix = "audit:";
-
-KindAndId SplitEventTarget(absl::string_view target) {
-  if (!absl::StrContains(target, ':')) return {"webhook", target};
-  return absl::StrSplit(target, absl::MaxSplits(':', 1));
-}
-
-// Empty for an unknown kind.
-std::string JoinEventTarget(absl::string_view kind, absl::string_view id) {
-  if (kind == "webhook") return std::string(id);
-  const std::string target = absl::StrCat(kind, ":", id);
-  return IsBrokerTarget(target) ? target : "";
-}
-
-}  // namespace
 
 bool IsBrokerTarget(absl::string_view target) {
   return absl::StartsWith(target, "kafka:") || absl::StartsWith(target, "amqp:");
@@ -271,29 +286,6 @@ std::string ReadQueueOf(absl::string_view target) { return absl::StrCat(kReadQue
 std::string TargetOfQueue(absl::string_view queue) {
   return std::string(absl::StripPrefix(queue, kReadQueuePrefix));
 }
-
-namespace {
-
-std::string DescribeEventRule(pugi::xml_node rule) {
-  std::string text = TextOf(rule, "Queue") + TextOf(rule, "Topic") + TextOf(rule, "CloudFunction");
-  for (const pugi::xml_node event : rule.children("Event"))
-    absl::StrAppend(&text, " ", event.child_value());
-  for (const pugi::xml_node filter : rule.child("Filter").child("S3Key").children("FilterRule"))
-    absl::StrAppend(&text, " ", TextOf(filter, "Name"), "=", filter.child_value("Value"));
-  return text.empty() ? rule.name() : text;
-}
-
-// MinIO matches the pattern PREFIX*SUFFIX, in which a further * beside that one changes nothing.
-void RemoveRedundantWildcards(pugi::xml_node rule) {
-  for (const pugi::xml_node filter : rule.child("Filter").child("S3Key").children("FilterRule")) {
-    const absl::string_view value = filter.child_value("Value");
-    const std::string plain(TextOf(filter, "Name") == "prefix" ? absl::StripSuffix(value, "*")
-                                                               : absl::StripPrefix(value, "*"));
-    filter.child("Value").text().set(plain.c_str());
-  }
-}
-
-}  // namespace
 
 AdoptedEventRules AdoptEventRules(absl::string_view xml) {
   pugi::xml_document source;

@@ -131,6 +131,40 @@ absl::Status EndSessionsOfKeys(Client& client, const std::string& user) {
   return absl::OkStatus();
 }
 
+constexpr absl::string_view kRemovedUserDirectory = "s3/removed_users";
+
+nlohmann::json EncodeRemovedUser(const RemovedUser& user) {
+  return {{"incarnation", user.incarnation}, {"removed_unix_ms", user.removed_unix_ms}};
+}
+
+std::optional<RemovedUser> DecodeRemovedUser(const std::string& text) {
+  const auto record = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!HasShapeOf(record, EncodeRemovedUser({}))) return std::nullopt;
+  return RemovedUser{record["incarnation"], record["removed_unix_ms"]};
+}
+
+constexpr size_t kGroupNameBytesMax = 128;
+
+Records GroupRecords(Client& client) { return {client, kUserGroupDirectory}; }
+
+absl::Status NoSuchGroup(absl::string_view name) {
+  return absl::NotFoundError(absl::StrCat("no such group: '", name, "'"));
+}
+
+nlohmann::json GroupRecord(const UserGroup& group) {
+  return {{"disabled", group.disabled},
+          {"policies", group.policies},
+          {"created_unix_ms", group.created_unix_ms}};
+}
+
+absl::StatusOr<UserGroup> DecodeGroup(absl::string_view name, const Records::Record& stored) {
+  const auto record = nlohmann::json::parse(stored.text, nullptr, /*allow_exceptions=*/false);
+  if (!HasShapeOf(record, GroupRecord({})))
+    return absl::DataLossError(absl::StrCat("the record of group '", name, "' is damaged"));
+  return UserGroup{std::string(name), record["disabled"], record["policies"],
+                   record["created_unix_ms"], stored.generation};
+}
+
 }  // namespace
 
 bool IsUserRecord(const std::string& text) { return DecodeUser("", {text}).ok(); }
@@ -264,22 +298,6 @@ absl::Status Users::RemoveKeys(const std::string& name) {
   return CallInParallel(all.size(), [&](int i) { return IgnoreNotFound(keys.Remove(all[i].id)); });
 }
 
-namespace {
-
-constexpr absl::string_view kRemovedUserDirectory = "s3/removed_users";
-
-nlohmann::json EncodeRemovedUser(const RemovedUser& user) {
-  return {{"incarnation", user.incarnation}, {"removed_unix_ms", user.removed_unix_ms}};
-}
-
-std::optional<RemovedUser> DecodeRemovedUser(const std::string& text) {
-  const auto record = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (!HasShapeOf(record, EncodeRemovedUser({}))) return std::nullopt;
-  return RemovedUser{record["incarnation"], record["removed_unix_ms"]};
-}
-
-}  // namespace
-
 absl::Status RemovedUsers::Add(const std::string& name, const RemovedUser& user) {
   const Records records(client_, kRemovedUserDirectory);
   return RepeatOnConflict([&]() -> absl::Status {
@@ -313,32 +331,6 @@ absl::StatusOr<std::map<std::string, RemovedUser>> RemovedUsers::List() {
   }
   return users;
 }
-
-namespace {
-
-constexpr size_t kGroupNameBytesMax = 128;
-
-Records GroupRecords(Client& client) { return {client, kUserGroupDirectory}; }
-
-absl::Status NoSuchGroup(absl::string_view name) {
-  return absl::NotFoundError(absl::StrCat("no such group: '", name, "'"));
-}
-
-nlohmann::json GroupRecord(const UserGroup& group) {
-  return {{"disabled", group.disabled},
-          {"policies", group.policies},
-          {"created_unix_ms", group.created_unix_ms}};
-}
-
-absl::StatusOr<UserGroup> DecodeGroup(absl::string_view name, const Records::Record& stored) {
-  const auto record = nlohmann::json::parse(stored.text, nullptr, /*allow_exceptions=*/false);
-  if (!HasShapeOf(record, GroupRecord({})))
-    return absl::DataLossError(absl::StrCat("the record of group '", name, "' is damaged"));
-  return UserGroup{std::string(name), record["disabled"], record["policies"],
-                   record["created_unix_ms"], stored.generation};
-}
-
-}  // namespace
 
 bool IsGroupRecord(const std::string& text) { return DecodeGroup("", {text}).ok(); }
 

@@ -36,6 +36,29 @@ std::string DataKeyPurpose(const std::optional<KmsChoice>& kms) {
                          : std::string(kDataKeyPurpose);
 }
 
+constexpr size_t kFingerprintBytes = 8;
+
+const unsigned char* In(const char* bytes) { return reinterpret_cast<const unsigned char*>(bytes); }
+unsigned char* Out(char* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
+
+// Looking the algorithm up takes a global lock and costs more than encrypting a small object.
+const EVP_MAC_CTX* HmacPrototype() {
+  static const EVP_MAC_CTX* const kPrototype = [] {
+    EVP_MAC* const hmac = EVP_MAC_fetch(nullptr, "HMAC", nullptr);
+    CHECK(hmac != nullptr);
+    EVP_MAC_CTX* const context = EVP_MAC_CTX_new(hmac);
+    EVP_MAC_free(hmac);
+    char digest[] = "SHA256";
+    const OSSL_PARAM parameters[] = {
+        OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
+        OSSL_PARAM_construct_end()};
+    const unsigned char zeros[kKeyBytes] = {};
+    CHECK(EVP_MAC_init(context, zeros, sizeof(zeros), parameters) == 1);
+    return context;
+  }();
+  return kPrototype;
+}
+
 }  // namespace
 
 std::string KmsChoice::name() const {
@@ -111,33 +134,6 @@ std::string Envelope::Encode() const {
 std::optional<Key> Envelope::Open(const Key& key) const {
   return Key::FromBytes(Unwrap(key, DataKeyPurpose(kms_), wrapped_).value_or(""));
 }
-
-namespace {
-
-constexpr size_t kFingerprintBytes = 8;
-
-const unsigned char* In(const char* bytes) { return reinterpret_cast<const unsigned char*>(bytes); }
-unsigned char* Out(char* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
-
-// Looking the algorithm up takes a global lock and costs more than encrypting a small object.
-const EVP_MAC_CTX* HmacPrototype() {
-  static const EVP_MAC_CTX* const kPrototype = [] {
-    EVP_MAC* const hmac = EVP_MAC_fetch(nullptr, "HMAC", nullptr);
-    CHECK(hmac != nullptr);
-    EVP_MAC_CTX* const context = EVP_MAC_CTX_new(hmac);
-    EVP_MAC_free(hmac);
-    char digest[] = "SHA256";
-    const OSSL_PARAM parameters[] = {
-        OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
-        OSSL_PARAM_construct_end()};
-    const unsigned char zeros[kKeyBytes] = {};
-    CHECK(EVP_MAC_init(context, zeros, sizeof(zeros), parameters) == 1);
-    return context;
-  }();
-  return kPrototype;
-}
-
-}  // namespace
 
 Key Key::Random() {
   Key key;

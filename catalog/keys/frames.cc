@@ -26,6 +26,19 @@ absl::Status DamagedFrame(uint64_t position) {
       absl::StrCat("the encrypted object fails authentication at stored byte ", position));
 }
 
+constexpr size_t kGroupsMax = 32;
+// Far above the size of any object, and low enough that no sum overflows.
+constexpr uint64_t kGroupBytesMax = uint64_t{1} << 50;
+
+absl::Status DamagedLayout() {
+  return absl::DataLossError("the part boundaries of the encrypted object are damaged");
+}
+
+// Two segments always take more space than one with the same plaintext.
+bool IsSegment(const Extent& extent) {
+  return extent.stored_bytes == SegmentStoredBytes(extent.plain_bytes);
+}
+
 }  // namespace
 
 std::string NewFrameHeader(uint32_t part_number) {
@@ -162,23 +175,6 @@ absl::Status Decryptor::Flush(PlainWriter write) {
   out_begin_ = out_end_ = 0;
   return plain.empty() ? absl::OkStatus() : write(plain);
 }
-
-namespace {
-
-constexpr size_t kGroupsMax = 32;
-// Far above the size of any object, and low enough that no sum overflows.
-constexpr uint64_t kGroupBytesMax = uint64_t{1} << 50;
-
-absl::Status DamagedLayout() {
-  return absl::DataLossError("the part boundaries of the encrypted object are damaged");
-}
-
-// Two segments always take more space than one with the same plaintext.
-bool IsSegment(const Extent& extent) {
-  return extent.stored_bytes == SegmentStoredBytes(extent.plain_bytes);
-}
-
-}  // namespace
 
 std::optional<uint64_t> SegmentPlainBytes(uint64_t stored_bytes) {
   if (stored_bytes < SegmentStoredBytes(0)) return std::nullopt;

@@ -442,6 +442,31 @@ Decision JudgeRequest(const AccessRequest& request) {
   return granted.allowed ? granted : Decision{false, Basis::kRestrictedPolicy, bucket.allow};
 }
 
+struct BasisText {
+  absl::string_view name;
+  absl::string_view phrase;
+};
+// In the order of Basis.
+constexpr BasisText kBasisTexts[] = {
+    {"none", "no policy, ownership or grant allows it"},
+    {"read_only_key", "the access key is read-only"},
+    {"key_buckets", "the access key is restricted to other buckets"},
+    {"user_policy", "the user's policy"},
+    {"session_policy", "the session's policy"},
+    {"bucket_policy", "the bucket's policy"},
+    {"store_key", "the access key belongs to the store's own account"},
+    {"every_user", "every user may do this"},
+    {"creates_buckets", "the user may create buckets"},
+    {"bucket_owner", "the user owns the bucket"},
+    {"object_owner", "the user owns the object"},
+    {"bucket_acl", "the bucket's ACL"},
+    {"object_acl", "the object's ACL"},
+    {"ignore_public_acls", "IgnorePublicAcls disables the public ACL"},
+    {"restrict_public_buckets", "RestrictPublicBuckets disables the bucket's public policy"},
+    {"named_policy", "a named policy"},
+    {"key_policy", "the access key's policy"},
+};
+
 }  // namespace
 
 bool Decision::forbidden() const {
@@ -574,35 +599,6 @@ std::string ResourceArn(const Action& action, absl::string_view bucket, absl::st
 }
 
 // The wording of the evaluator's decisions.
-
-namespace {
-
-struct BasisText {
-  absl::string_view name;
-  absl::string_view phrase;
-};
-// In the order of Basis.
-constexpr BasisText kBasisTexts[] = {
-    {"none", "no policy, ownership or grant allows it"},
-    {"read_only_key", "the access key is read-only"},
-    {"key_buckets", "the access key is restricted to other buckets"},
-    {"user_policy", "the user's policy"},
-    {"session_policy", "the session's policy"},
-    {"bucket_policy", "the bucket's policy"},
-    {"store_key", "the access key belongs to the store's own account"},
-    {"every_user", "every user may do this"},
-    {"creates_buckets", "the user may create buckets"},
-    {"bucket_owner", "the user owns the bucket"},
-    {"object_owner", "the user owns the object"},
-    {"bucket_acl", "the bucket's ACL"},
-    {"object_acl", "the object's ACL"},
-    {"ignore_public_acls", "IgnorePublicAcls disables the public ACL"},
-    {"restrict_public_buckets", "RestrictPublicBuckets disables the bucket's public policy"},
-    {"named_policy", "a named policy"},
-    {"key_policy", "the access key's policy"},
-};
-
-}  // namespace
 
 absl::string_view BasisName(Basis basis) { return kBasisTexts[static_cast<size_t>(basis)].name; }
 

@@ -22,6 +22,29 @@ namespace {
 constexpr absl::string_view kPermissionNames[] = {"",         "READ",      "WRITE",
                                                   "READ_ACP", "WRITE_ACP", "FULL_CONTROL"};
 
+// A member that is one value or a list.
+std::vector<nlohmann::json*> ElementsOf(nlohmann::json& parent, const char* name) {
+  if (!parent.contains(name)) return {};
+  if (!parent[name].is_array()) return {&parent[name]};
+  std::vector<nlohmann::json*> elements;
+  for (nlohmann::json& element : parent[name]) elements.push_back(&element);
+  return elements;
+}
+
+std::vector<nlohmann::json*> FavoredPrincipals(nlohmann::json& policy) {
+  std::vector<nlohmann::json*> names;
+  for (nlohmann::json* statement : ElementsOf(policy, "Statement")) {
+    const bool allows = statement->contains("Effect") && (*statement)["Effect"] == "Allow";
+    for (nlohmann::json* list : ElementsOf(*statement, allows ? "Principal" : "NotPrincipal")) {
+      for (const char* type : {"AWS", "CanonicalUser"}) {
+        const std::vector<nlohmann::json*> some = ElementsOf(*list, type);
+        names.insert(names.end(), some.begin(), some.end());
+      }
+    }
+  }
+  return names;
+}
+
 }  // namespace
 
 absl::string_view PermissionName(Permission permission) {
@@ -81,33 +104,6 @@ std::optional<Grants> DecodeGrants(absl::string_view text) {
   }
   return grants;
 }
-
-namespace {
-
-// A member that is one value or a list.
-std::vector<nlohmann::json*> ElementsOf(nlohmann::json& parent, const char* name) {
-  if (!parent.contains(name)) return {};
-  if (!parent[name].is_array()) return {&parent[name]};
-  std::vector<nlohmann::json*> elements;
-  for (nlohmann::json& element : parent[name]) elements.push_back(&element);
-  return elements;
-}
-
-std::vector<nlohmann::json*> FavoredPrincipals(nlohmann::json& policy) {
-  std::vector<nlohmann::json*> names;
-  for (nlohmann::json* statement : ElementsOf(policy, "Statement")) {
-    const bool allows = statement->contains("Effect") && (*statement)["Effect"] == "Allow";
-    for (nlohmann::json* list : ElementsOf(*statement, allows ? "Principal" : "NotPrincipal")) {
-      for (const char* type : {"AWS", "CanonicalUser"}) {
-        const std::vector<nlohmann::json*> some = ElementsOf(*list, type);
-        names.insert(names.end(), some.begin(), some.end());
-      }
-    }
-  }
-  return names;
-}
-
-}  // namespace
 
 std::string AccountId(absl::string_view name, uint32_t incarnation) {
   return incarnation == 0 ? std::string(name) : absl::StrCat(name, " ", incarnation);

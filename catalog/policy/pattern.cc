@@ -29,6 +29,11 @@ size_t NextCharacter(absl::string_view text, size_t at) {
   return at;
 }
 
+constexpr int64_t kUnlimitedSteps = std::numeric_limits<int64_t>::max();
+
+thread_local RequestBudget* current_request = nullptr;
+thread_local int64_t decision_steps_left = kUnlimitedSteps;
+
 }  // namespace
 
 Pattern Pattern::Plain(absl::string_view text, PatternSyntax syntax) {
@@ -152,15 +157,6 @@ bool Pattern::IsFixed() const {
   return variables_.empty() &&
          std::all_of(symbols_.begin(), symbols_.end(), [](char16_t c) { return c < kAnyText; });
 }
-
-namespace {
-
-constexpr int64_t kUnlimitedSteps = std::numeric_limits<int64_t>::max();
-
-thread_local RequestBudget* current_request = nullptr;
-thread_local int64_t decision_steps_left = kUnlimitedSteps;
-
-}  // namespace
 
 RequestBudget::RequestBudget() : outer_(std::exchange(current_request, this)) {}
 

@@ -60,6 +60,14 @@ absl::StatusOr<Records::Record> OpenRecord(absl::string_view key, absl::string_v
   return Records::Record{std::move(envelope->body), generation};
 }
 
+// Leaves a listing the time to end before the entries expire.
+constexpr absl::Duration kConfirmPeriod = absl::Milliseconds(900);
+// A cache holds one record for so many bytes of the metadata cache: about 100,000 at most.
+constexpr size_t kCacheBytesPerRecord = 2000;
+constexpr size_t kUsedRecordsForListingMin = 200;
+// About how many listed records cost as much as one that is read.
+constexpr size_t kListedPerRead = 16;
+
 }  // namespace
 
 bool IsUnreadableRecord(const absl::Status& status) {
@@ -250,18 +258,6 @@ void NormalizeNames(std::vector<std::string>& names) {
   std::sort(names.begin(), names.end());
   names.erase(std::unique(names.begin(), names.end()), names.end());
 }
-
-namespace {
-
-// Leaves a listing the time to end before the entries expire.
-constexpr absl::Duration kConfirmPeriod = absl::Milliseconds(900);
-// A cache holds one record for so many bytes of the metadata cache: about 100,000 at most.
-constexpr size_t kCacheBytesPerRecord = 2000;
-constexpr size_t kUsedRecordsForListingMin = 200;
-// About how many listed records cost as much as one that is read.
-constexpr size_t kListedPerRead = 16;
-
-}  // namespace
 
 RecordCache::RecordCache(Client& client, absl::string_view directory)
     : client_(client), prefix_(absl::StrCat(kReservedPrefix, directory, "/")) {}

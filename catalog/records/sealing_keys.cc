@@ -28,6 +28,8 @@ std::optional<SealingKeys::Opened> OpenWithAny(SealingKeys::Keys keys, absl::str
   return std::nullopt;
 }
 
+constexpr absl::string_view kSealingKeyCopyDirectory = "sealing_key_copies";
+
 }  // namespace
 
 absl::StatusOr<SealingKeys::Keys> SealingKeys::Fetch() {
@@ -60,12 +62,6 @@ absl::StatusOr<std::optional<SealingKeys::Opened>> SealingKeys::Open(absl::strin
   ASSIGN_OR_RETURN(Keys keys, Fetch());
   return OpenWithAny(std::move(keys), context, sealed);
 }
-
-namespace {
-
-constexpr absl::string_view kSealingKeyCopyDirectory = "sealing_key_copies";
-
-}  // namespace
 
 absl::Status RecordSealingKeyCopy(Client& client, const std::string& key_id) {
   const absl::Status status =

@@ -115,6 +115,12 @@ std::set<std::string> ProviderSuffixes(const std::map<std::string, std::string>&
   return suffixes;
 }
 
+constexpr char kKubernetesProvider[] = "kubernetes";
+
+absl::Status WrongServiceAccounts(absl::string_view problem) {
+  return absl::InvalidArgumentError(absl::StrCat("--service-accounts: ", problem));
+}
+
 }  // namespace
 
 absl::StatusOr<OpenIdSettings> ReadOpenIdSettings(
@@ -227,16 +233,6 @@ absl::Status ApplyOpenIdSettings(const OpenIdSettings& settings, const std::stri
   }
   return absl::OkStatus();
 }
-
-namespace {
-
-constexpr char kKubernetesProvider[] = "kubernetes";
-
-absl::Status WrongServiceAccounts(absl::string_view problem) {
-  return absl::InvalidArgumentError(absl::StrCat("--service-accounts: ", problem));
-}
-
-}  // namespace
 
 void ServiceAccountFlags::AddTo(FlagSet& flags) {
   flags

@@ -81,6 +81,11 @@ absl::Status StoreReadEvents(client::Client& client, const std::string& target,
   return status;
 }
 
+constexpr absl::Duration kReadStoredAfter = absl::Seconds(1);
+constexpr absl::Duration kReadStoreInterval = absl::Milliseconds(250);
+constexpr absl::Duration kReadDeliveryBackoff = absl::Seconds(2);
+constexpr absl::Duration kReadPushTimeout = absl::Seconds(5);
+
 }  // namespace
 
 void ReadEvents::OnAccess(const Call& call, absl::string_view operation) {
@@ -155,15 +160,6 @@ void ReadEvents::Push(const std::string& target, const v1::Event& event) {
   }
   queue->Push(event);
 }
-
-namespace {
-
-constexpr absl::Duration kReadStoredAfter = absl::Seconds(1);
-constexpr absl::Duration kReadStoreInterval = absl::Milliseconds(250);
-constexpr absl::Duration kReadDeliveryBackoff = absl::Seconds(2);
-constexpr absl::Duration kReadPushTimeout = absl::Seconds(5);
-
-}  // namespace
 
 ReadQueue::ReadQueue(std::string target, size_t bytes_max, Sink deliver, Sink store)
     : target_(std::move(target)),

@@ -28,6 +28,28 @@ std::string ToLine(const nlohmann::ordered_json& object) {
          "\n";
 }
 
+constexpr size_t kAuditTextBytesMax = 2048;
+constexpr size_t kAuditListBytesMax = size_t{64} << 10;  // an event has less than 128 KiB
+constexpr std::pair<absl::string_view, absl::string_view> kMinioOperationNames[] = {
+    {"CreateBucket", "PutBucket"},
+    {"CreateMultipartUpload", "NewMultipartUpload"},
+    {"DeleteObjects", "DeleteMultipleObjects"},
+    {"GetBucketLifecycleConfiguration", "GetBucketLifecycle"},
+    {"GetBucketNotificationConfiguration", "GetBucketNotification"},
+    {"GetObjectLockConfiguration", "GetBucketObjectLockConfig"},
+    {"PutBucketLifecycleConfiguration", "PutBucketLifecycle"},
+    {"PutBucketNotificationConfiguration", "PutBucketNotification"},
+    {"PutObjectLockConfiguration", "PutBucketObjectLockConfig"},
+    {"ListObjects", "ListObjectsV1"},
+    {"ListParts", "ListObjectParts"},
+    {"PostObject", "PostPolicyBucket"},
+    {"UploadPart", "PutObjectPart"},
+    {"UploadPartCopy", "CopyObjectPart"}};
+
+void AddAuditText(nlohmann::json& object, const char* name, absl::string_view text) {
+  if (!text.empty()) object[name] = std::string(text.substr(0, kAuditTextBytesMax));
+}
+
 }  // namespace
 
 void ForEachLoggedRecord(const RequestRecord& request,
@@ -93,32 +115,6 @@ std::string RequestLine(const RequestRecord& record) {
 std::string LostLinesLine(absl::Time now, uint64_t count) {
   return ToLine({{"time", LineTime(now)}, {"event", "lines_lost"}, {"count", count}});
 }
-
-namespace {
-
-constexpr size_t kAuditTextBytesMax = 2048;
-constexpr size_t kAuditListBytesMax = size_t{64} << 10;  // an event has less than 128 KiB
-constexpr std::pair<absl::string_view, absl::string_view> kMinioOperationNames[] = {
-    {"CreateBucket", "PutBucket"},
-    {"CreateMultipartUpload", "NewMultipartUpload"},
-    {"DeleteObjects", "DeleteMultipleObjects"},
-    {"GetBucketLifecycleConfiguration", "GetBucketLifecycle"},
-    {"GetBucketNotificationConfiguration", "GetBucketNotification"},
-    {"GetObjectLockConfiguration", "GetBucketObjectLockConfig"},
-    {"PutBucketLifecycleConfiguration", "PutBucketLifecycle"},
-    {"PutBucketNotificationConfiguration", "PutBucketNotification"},
-    {"PutObjectLockConfiguration", "PutBucketObjectLockConfig"},
-    {"ListObjects", "ListObjectsV1"},
-    {"ListParts", "ListObjectParts"},
-    {"PostObject", "PostPolicyBucket"},
-    {"UploadPart", "PutObjectPart"},
-    {"UploadPartCopy", "CopyObjectPart"}};
-
-void AddAuditText(nlohmann::json& object, const char* name, absl::string_view text) {
-  if (!text.empty()) object[name] = std::string(text.substr(0, kAuditTextBytesMax));
-}
-
-}  // namespace
 
 std::string MinioOperationName(absl::string_view operation) {
   for (const auto& [own, minio] : kMinioOperationNames) {

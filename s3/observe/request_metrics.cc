@@ -9,6 +9,8 @@ namespace {
 
 constexpr char kUnknownOperationLabel[] = "Unknown";
 
+constexpr double kBinsPerDoubling = 4;
+
 }  // namespace
 
 RequestMetrics::RequestMetrics(const std::vector<absl::string_view>& operations)
@@ -68,12 +70,6 @@ void RequestMetrics::OnRequest(const RequestRecord& record) {
   }
   if (record.sent_bytes > 0) series.sent_bytes.Increment(static_cast<double>(record.sent_bytes));
 }
-
-namespace {
-
-constexpr double kBinsPerDoubling = 4;
-
-}  // namespace
 
 void TrafficHistory::OnRequest(const RequestRecord& record) {
   if (record.administrative || record.operation == "Health") return;

@@ -157,6 +157,32 @@ std::optional<std::string> TryShared(client::Client& client, const std::string& 
   return refusal;
 }
 
+constexpr size_t kServerErrorBytesMax = 160;
+
+std::string ErrorLine(const nlohmann::json& errors, const std::vector<std::string>& secrets) {
+  std::string line;
+  for (const nlohmann::json& one : errors) {
+    if (one.is_string()) absl::StrAppend(&line, " ", one.get<std::string>());
+  }
+  for (const std::string& secret : secrets) {
+    if (!secret.empty()) absl::StrReplaceAll({{secret, "***"}}, &line);
+  }
+  for (char& c : line) {
+    if (!absl::ascii_isprint(c)) c = ' ';
+  }
+  absl::RemoveExtraAsciiWhitespace(&line);
+  return line.substr(0, kServerErrorBytesMax);
+}
+
+void ReadAuth(nlohmann::json& auth, Reply& reply) {
+  if (!auth.is_object() || !auth["client_token"].is_string()) return;
+  const std::string token = auth["client_token"].get<std::string>();
+  if (absl::c_all_of(token, absl::ascii_isgraph)) reply.token = token;
+  if (auth["lease_duration"].is_number_unsigned()) {
+    reply.lease = absl::Seconds(auth["lease_duration"].get<uint32_t>());
+  }
+}
+
 }  // namespace
 
 Transit::Transit(Settings settings, client::Client* client, std::function<bool()> cancelled)
@@ -415,36 +441,6 @@ absl::StatusOr<std::string> Transit::DecryptWithContext(const std::string& key,
                                                         const std::string& ciphertext) {
   return DecryptWith(key, {{"context", absl::Base64Escape(context)}}, ciphertext);
 }
-
-namespace {
-
-constexpr size_t kServerErrorBytesMax = 160;
-
-std::string ErrorLine(const nlohmann::json& errors, const std::vector<std::string>& secrets) {
-  std::string line;
-  for (const nlohmann::json& one : errors) {
-    if (one.is_string()) absl::StrAppend(&line, " ", one.get<std::string>());
-  }
-  for (const std::string& secret : secrets) {
-    if (!secret.empty()) absl::StrReplaceAll({{secret, "***"}}, &line);
-  }
-  for (char& c : line) {
-    if (!absl::ascii_isprint(c)) c = ' ';
-  }
-  absl::RemoveExtraAsciiWhitespace(&line);
-  return line.substr(0, kServerErrorBytesMax);
-}
-
-void ReadAuth(nlohmann::json& auth, Reply& reply) {
-  if (!auth.is_object() || !auth["client_token"].is_string()) return;
-  const std::string token = auth["client_token"].get<std::string>();
-  if (absl::c_all_of(token, absl::ascii_isgraph)) reply.token = token;
-  if (auth["lease_duration"].is_number_unsigned()) {
-    reply.lease = absl::Seconds(auth["lease_duration"].get<uint32_t>());
-  }
-}
-
-}  // namespace
 
 absl::StatusOr<Reply> ParseReply(int status, const std::string& body,
                                  const std::vector<std::string>& secrets) {

@@ -27,6 +27,18 @@ constexpr size_t kReservedPlacesPerShare = 8;
 
 bool CountsAsHeld(Memory memory) { return memory == Memory::kHeld || memory == Memory::kReleasing; }
 
+constexpr double kLatencyTolerance = 1.5;
+constexpr double kBaselineNoise = 1.1;
+// Keeps a few requests to a hung disk from deciding a window.
+constexpr int kSampleTargetsMax = 4;
+constexpr absl::Duration kTargetMax = absl::Seconds(2);
+constexpr absl::Duration kWindowMin = absl::Milliseconds(100);
+constexpr double kWindowSamplesMin = 8;
+constexpr absl::Duration kProbePeriod = absl::Seconds(30);
+constexpr absl::Duration kProbeMax = absl::Seconds(5);
+// After this long without an event, the next load may be of another kind.
+constexpr absl::Duration kIdleReset = absl::Seconds(3);
+
 }  // namespace
 
 bool Lane::MustWait(const LaneEntry& entry) {
@@ -291,22 +303,6 @@ void Lane::Dispatch(SteadyTime now) {
     woken_.push_back(next);
   }
 }
-
-namespace {
-
-constexpr double kLatencyTolerance = 1.5;
-constexpr double kBaselineNoise = 1.1;
-// Keeps a few requests to a hung disk from deciding a window.
-constexpr int kSampleTargetsMax = 4;
-constexpr absl::Duration kTargetMax = absl::Seconds(2);
-constexpr absl::Duration kWindowMin = absl::Milliseconds(100);
-constexpr double kWindowSamplesMin = 8;
-constexpr absl::Duration kProbePeriod = absl::Seconds(30);
-constexpr absl::Duration kProbeMax = absl::Seconds(5);
-// After this long without an event, the next load may be of another kind.
-constexpr absl::Duration kIdleReset = absl::Seconds(3);
-
-}  // namespace
 
 void AdaptiveLimit::OnTime(SteadyTime now) {
   if (now - last_event_ > kIdleReset) {

@@ -70,6 +70,31 @@ absl::Status CheckBrokersExist(Call& call, const v1::Notifications& notification
   return absl::OkStatus();
 }
 
+// Clients add a rule by reading and storing the whole document, so the cached one will not do.
+absl::StatusOr<Replication> CurrentReplication(Call& call) {
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.bucket.name));
+  return ParseReplication(bucket.replication);
+}
+
+absl::Status NoReplication() {
+  return MakeError({"ReplicationConfigurationNotFoundError", 404},
+                   "the bucket has no replication rules");
+}
+
+absl::Status StoreReplicationDocument(Call& call, pugi::xml_node root) {
+  return ChangeReplication(call.buckets, call.name.bucket, [root](const Bucket&, Replication& all) {
+    return ApplyReplicationDocument(root, all);
+  });
+}
+
+nlohmann::json MinioStatistics(uint64_t keys, uint64_t bytes, uint64_t failing_keys) {
+  return {{"pendingReplicationCount", keys},
+          {"pendingReplicationSize", bytes},
+          {"failedReplicationCount", failing_keys},
+          {"queued", {{"curr", {{"count", keys}, {"bytes", bytes}}}}},
+          {"failed", {{"totals", {{"count", failing_keys}}}}}};
+}
+
 }  // namespace
 
 absl::Status GetBucketNotification(Call& call) {
@@ -109,35 +134,6 @@ void AddEventOrigin(const Call& call, std::optional<v1::NewVersion>& version, v1
   origin.set_source_address(std::string(SourceAddressOf(call.received)));
   origin.set_request_id(std::string(call.response.FindHeader("x-amz-request-id")));
 }
-
-namespace {
-
-// Clients add a rule by reading and storing the whole document, so the cached one will not do.
-absl::StatusOr<Replication> CurrentReplication(Call& call) {
-  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.bucket.name));
-  return ParseReplication(bucket.replication);
-}
-
-absl::Status NoReplication() {
-  return MakeError({"ReplicationConfigurationNotFoundError", 404},
-                   "the bucket has no replication rules");
-}
-
-absl::Status StoreReplicationDocument(Call& call, pugi::xml_node root) {
-  return ChangeReplication(call.buckets, call.name.bucket, [root](const Bucket&, Replication& all) {
-    return ApplyReplicationDocument(root, all);
-  });
-}
-
-nlohmann::json MinioStatistics(uint64_t keys, uint64_t bytes, uint64_t failing_keys) {
-  return {{"pendingReplicationCount", keys},
-          {"pendingReplicationSize", bytes},
-          {"failedReplicationCount", failing_keys},
-          {"queued", {{"curr", {{"count", keys}, {"bytes", bytes}}}}},
-          {"failed", {{"totals", {{"count", failing_keys}}}}}};
-}
-
-}  // namespace
 
 absl::Status GetBucketReplication(Call& call) {
   ASSIGN_OR_RETURN(const Replication replication, CurrentReplication(call));

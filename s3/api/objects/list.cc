@@ -332,6 +332,11 @@ std::vector<Bucket> IfVisible(const Call& call, Bucket&& bucket) {
   return VisibleBuckets(call, std::move(one)).value_or(std::vector<Bucket>());
 }
 
+constexpr size_t kListedPieceBytes = KiB(64);
+constexpr uint64_t kListedPageBytesMax = MiB(7);
+constexpr uint64_t kListingGrowth = 8;
+static_assert(kListedPageBytesMax < kListingGrowth * kListingBytesUsual);
+
 }  // namespace
 
 absl::Status ListBuckets(Call& call) {
@@ -444,15 +449,6 @@ absl::Status ListUploads(Call& call) {
   }
   return entries.Send(call, document, root);
 }
-
-namespace {
-
-constexpr size_t kListedPieceBytes = KiB(64);
-constexpr uint64_t kListedPageBytesMax = MiB(7);
-constexpr uint64_t kListingGrowth = 8;
-static_assert(kListedPageBytesMax < kListingGrowth * kListingBytesUsual);
-
-}  // namespace
 
 pugi::xml_node ListedEntries::Add(const char* name, Section section) {
   Flush();

@@ -152,6 +152,9 @@ class BodySource final : public client::Source {
   bool ended_ = false;
 };
 
+constexpr size_t kS3KeyBytesMax = 1024;
+constexpr int kReplacedMax = 20;
+
 }  // namespace
 
 absl::StatusOr<std::optional<DataKey>> PrepareNewObject(Call& call, absl::string_view name,
@@ -188,13 +191,6 @@ absl::Status PostObject(Call& call) {
   ASSIGN_OR_RETURN(const std::string etag, StoreObject(call, name));
   return SendFormResponse(call, name, etag);
 }
-
-namespace {
-
-constexpr size_t kS3KeyBytesMax = 1024;
-constexpr int kReplacedMax = 20;
-
-}  // namespace
 
 absl::Status CheckKey(const ObjectName& name) {
   return name.key.size() > kS3KeyBytesMax && name.bucket != kUnbucketed

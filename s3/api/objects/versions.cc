@@ -28,6 +28,31 @@ void AddVersionHeader(Call& call, uint64_t version_id) {
   if (!text.empty()) call.response.AddHeader(kVersionIdHeader, text);
 }
 
+absl::StatusOr<Tags> ReadTags(Call& call, size_t count_max) {
+  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "Tagging"));
+  return ParseTagging(document.document_element(), count_max);
+}
+
+absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
+  client::MetadataUpdate update{.remove_prefixes = {kTaggingName}};
+  SetEntry(update.metadata, kTaggingName, EncodeTags(tags));
+  update.version_id = call.version_id();
+  const bool needs_object = call.checks_object || call.arguments.Has(param::kEdited) ||
+                            !call.bucket.versioning.empty() || call.version_id().has_value();
+  RETURN_IF_ERROR(AgainIfReplaced(call, [&]() -> absl::Status {
+    if (!needs_object) return call.client.UpdateMetadata(call.key(), update);
+    ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+    RETURN_IF_ERROR(AuthorizeChange(call, object, tags));
+    RETURN_IF_ERROR(CheckEdited(call, object));
+    // Changes only the object that the caller was authorized for.
+    update.if_generation_match = object.generation();
+    RETURN_IF_ERROR(ExplainMissing(call, call.client.UpdateMetadata(call.key(), update)));
+    AddVersionId(call, object.version_id());
+    return absl::OkStatus();
+  }));
+  return call.response.Send(status);
+}
+
 }  // namespace
 
 bool NamesNullVersion(const Call& call) {
@@ -170,35 +195,6 @@ absl::StatusOr<std::optional<v1::NewVersion>> KeptNewVersion(const v1::UploadInf
   }
   return version;
 }
-
-namespace {
-
-absl::StatusOr<Tags> ReadTags(Call& call, size_t count_max) {
-  ASSIGN_OR_RETURN(const auto document, ReadXml(call, "Tagging"));
-  return ParseTagging(document.document_element(), count_max);
-}
-
-absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
-  client::MetadataUpdate update{.remove_prefixes = {kTaggingName}};
-  SetEntry(update.metadata, kTaggingName, EncodeTags(tags));
-  update.version_id = call.version_id();
-  const bool needs_object = call.checks_object || call.arguments.Has(param::kEdited) ||
-                            !call.bucket.versioning.empty() || call.version_id().has_value();
-  RETURN_IF_ERROR(AgainIfReplaced(call, [&]() -> absl::Status {
-    if (!needs_object) return call.client.UpdateMetadata(call.key(), update);
-    ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
-    RETURN_IF_ERROR(AuthorizeChange(call, object, tags));
-    RETURN_IF_ERROR(CheckEdited(call, object));
-    // Changes only the object that the caller was authorized for.
-    update.if_generation_match = object.generation();
-    RETURN_IF_ERROR(ExplainMissing(call, call.client.UpdateMetadata(call.key(), update)));
-    AddVersionId(call, object.version_id());
-    return absl::OkStatus();
-  }));
-  return call.response.Send(status);
-}
-
-}  // namespace
 
 // An object of an archive's class is always readable, as if it had been restored.
 absl::Status RestoreObject(Call& call) {

@@ -378,23 +378,6 @@ class AmqpSender final : public BrokerSender {
   std::optional<AmqpConnection> connection_;  // holds no message between calls
 };
 
-}  // namespace
-
-absl::StatusOr<std::unique_ptr<BrokerSender>> MakeSender(const config::Settings& settings,
-                                                         const std::string& entry,
-                                                         const std::string& authorities) {
-  ASSIGN_OR_RETURN(const Broker broker, SettingsOf(settings, entry, authorities));
-  if (const auto* kafka = std::get_if<Kafka>(&broker)) return std::make_unique<KafkaSender>(*kafka);
-  return std::make_unique<AmqpSender>(std::get<Amqp>(broker));
-}
-
-std::string AddressOf(const config::Settings& settings, const std::string& entry) {
-  const absl::StatusOr<Broker> broker = SettingsOf(settings, entry, "");
-  return broker.ok() ? OriginOf(*broker) : "";
-}
-
-namespace {
-
 constexpr absl::Duration kProbeTimeout = absl::Seconds(5);
 
 std::string ConnectedTo(const std::string& address, const Tls& tls) {
@@ -434,6 +417,19 @@ absl::StatusOr<std::vector<std::string>> Verify(const Amqp& amqp, const Deadline
 }
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<BrokerSender>> MakeSender(const config::Settings& settings,
+                                                         const std::string& entry,
+                                                         const std::string& authorities) {
+  ASSIGN_OR_RETURN(const Broker broker, SettingsOf(settings, entry, authorities));
+  if (const auto* kafka = std::get_if<Kafka>(&broker)) return std::make_unique<KafkaSender>(*kafka);
+  return std::make_unique<AmqpSender>(std::get<Amqp>(broker));
+}
+
+std::string AddressOf(const config::Settings& settings, const std::string& entry) {
+  const absl::StatusOr<Broker> broker = SettingsOf(settings, entry, "");
+  return broker.ok() ? OriginOf(*broker) : "";
+}
 
 absl::StatusOr<std::vector<std::string>> Probe(const Broker& broker, client::Cancellation* cancel,
                                                bool dry_run) {

@@ -37,6 +37,31 @@ absl::StatusOr<client::User> FindOrCreate(client::Users& users, const Person& pe
   return absl::FailedPreconditionError(absl::StrCat("a local user has the name ", account));
 }
 
+nlohmann::json EncodeTable(const MappingTable& table) {
+  nlohmann::json encoded = nlohmann::json::object();
+  for (const auto& entry : table) {
+    std::vector<std::string> policies = entry.second.policies;
+    client::NormalizeNames(policies);
+    if (!policies.empty()) encoded[entry.second.dn] = policies;
+  }
+  return encoded;
+}
+
+MappingTable DecodeTable(const nlohmann::json& encoded) {
+  MappingTable table;
+  for (auto& [dn, policies] : encoded.get<std::map<std::string, std::vector<std::string>>>())
+    table[DnKey(dn)] = {dn, std::move(policies)};
+  return table;
+}
+
+absl::StatusOr<Mappings> ReadMappingsRecord(client::Client& client, uint64_t& generation) {
+  const auto record = client::Records(client).Read(kMappingsKey);
+  if (absl::IsNotFound(record.status())) return Mappings();
+  RETURN_IF_ERROR(record.status());
+  generation = record->generation;
+  return DecodeMappings(record->text);
+}
+
 }  // namespace
 
 absl::StatusOr<client::User> Accounts::Update(const Person& person, absl::Time now) {
@@ -109,35 +134,6 @@ absl::Status Accounts::EndSessions(const std::string& account) {
   }
   return absl::OkStatus();
 }
-
-namespace {
-
-nlohmann::json EncodeTable(const MappingTable& table) {
-  nlohmann::json encoded = nlohmann::json::object();
-  for (const auto& entry : table) {
-    std::vector<std::string> policies = entry.second.policies;
-    client::NormalizeNames(policies);
-    if (!policies.empty()) encoded[entry.second.dn] = policies;
-  }
-  return encoded;
-}
-
-MappingTable DecodeTable(const nlohmann::json& encoded) {
-  MappingTable table;
-  for (auto& [dn, policies] : encoded.get<std::map<std::string, std::vector<std::string>>>())
-    table[DnKey(dn)] = {dn, std::move(policies)};
-  return table;
-}
-
-absl::StatusOr<Mappings> ReadMappingsRecord(client::Client& client, uint64_t& generation) {
-  const auto record = client::Records(client).Read(kMappingsKey);
-  if (absl::IsNotFound(record.status())) return Mappings();
-  RETURN_IF_ERROR(record.status());
-  generation = record->generation;
-  return DecodeMappings(record->text);
-}
-
-}  // namespace
 
 absl::StatusOr<Mapping*> MappingOf(MappingTable& table, absl::string_view dn) {
   ASSIGN_OR_RETURN(std::string normalized, NormalizeDn(dn));

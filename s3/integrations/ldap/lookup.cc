@@ -70,6 +70,18 @@ bool IsBelowAny(const std::string& dn, const std::vector<std::string>& bases) {
   return absl::c_any_of(bases, [&dn](const std::string& base) { return IsBelow(dn, base); });
 }
 
+constexpr size_t kSrvServersMax = 8;
+
+std::string QuerySrv(const std::string& name) {
+  struct __res_state state = {};
+  if (res_ninit(&state) != 0) return "";
+  std::string response(NS_MAXMSG, '\0');
+  const int size = res_nquery(&state, name.c_str(), ns_c_in, ns_t_srv,
+                              reinterpret_cast<unsigned char*>(response.data()), NS_MAXMSG);
+  res_nclose(&state);
+  return response.substr(0, std::max(size, 0));
+}
+
 }  // namespace
 
 Lookup::Lookup(Settings settings, std::unique_ptr<Connection> connection)
@@ -301,22 +313,6 @@ absl::StatusOr<std::vector<std::string>> Probe(const Settings& settings,
   }
   return verified;
 }
-
-namespace {
-
-constexpr size_t kSrvServersMax = 8;
-
-std::string QuerySrv(const std::string& name) {
-  struct __res_state state = {};
-  if (res_ninit(&state) != 0) return "";
-  std::string response(NS_MAXMSG, '\0');
-  const int size = res_nquery(&state, name.c_str(), ns_c_in, ns_t_srv,
-                              reinterpret_cast<unsigned char*>(response.data()), NS_MAXMSG);
-  res_nclose(&state);
-  return response.substr(0, std::max(size, 0));
-}
-
-}  // namespace
 
 bool AwaitLookup(std::function<void()> lookup, absl::Duration timeout,
                  client::Cancellation* cancel) {
