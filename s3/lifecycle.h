@@ -8,11 +8,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/buckets/expiry_clock.h"
-#include "catalog/documents/lifecycle_rules.h"
 #include "client/client.h"
 #include "common/env/periodic_job.h"
 

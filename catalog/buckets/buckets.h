@@ -13,7 +13,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/string_view.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/documents/lifecycle_rules.h"
 #include "client/client.h"

@@ -2,7 +2,6 @@
 #include "catalog/buckets/forks.h"
 
 #include <nlohmann/json.hpp>
-#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"

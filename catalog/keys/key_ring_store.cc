@@ -11,7 +11,6 @@
 #include "catalog/objects/object_facts.h"
 #include "catalog/records/records.h"
 #include "catalog/records/sealing_keys.h"
-#include "catalog/records/storage.h"
 #include "client/master/cache_age.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"

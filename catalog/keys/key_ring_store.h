@@ -13,7 +13,6 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
-#include "absl/time/time.h"
 #include "catalog/keys/envelope.h"
 #include "catalog/keys/key_files.h"
 #include "client/client.h"

@@ -11,7 +11,6 @@
 #include "absl/strings/strip.h"
 #include "catalog/records/envelope.h"
 #include "catalog/records/records.h"
-#include "catalog/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"

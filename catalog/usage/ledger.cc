@@ -2,7 +2,6 @@
 #include "catalog/usage/ledger.h"
 
 #include <algorithm>
-#include <functional>
 #include <numeric>
 #include <optional>
 #include <string>

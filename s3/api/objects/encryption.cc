@@ -22,7 +22,6 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/cluster/nodes.h"
-#include "s3/api/buckets/settings.h"
 #include "s3/api/handlers.h"
 #include "s3/api/objects/put.h"
 
