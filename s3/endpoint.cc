@@ -2,7 +2,6 @@
 #include "s3/endpoint.h"
 
 #include <utility>
-#include <vector>
 
 #include "catalog/keys/vault/probe.h"
 #include "catalog/records/sealing_keys.h"

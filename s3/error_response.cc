@@ -12,7 +12,6 @@
 #include "catalog/documents/website.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
-#include "catalog/protocol/target.h"
 #include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/xml.h"
 #include "common/base/log.h"

@@ -2,17 +2,11 @@
 #include "s3/health.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <limits>
-#include <memory>
 #include <system_error>
-#include <utility>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
-#include "absl/synchronization/mutex.h"
 #include "client/admin/disk_states.h"
 #include "client/admin/health_check.h"
 #include "client/health/may_stop.h"

@@ -5,13 +5,11 @@
 #include <deque>
 #include <iterator>
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/deleted_buckets.h"
-#include "catalog/buckets/expiry_clock.h"
 #include "catalog/buckets/forks.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/objects/expiry_planner.h"
@@ -19,7 +17,6 @@
 #include "catalog/records/job_reports.h"
 #include "catalog/records/parallel_calls.h"
 #include "catalog/records/records.h"
-#include "client/client.h"
 #include "client/object/uploads.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"

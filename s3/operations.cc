@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/operations.h"
 
-#include <functional>
 #include <vector>
 
 #include "absl/algorithm/container.h"

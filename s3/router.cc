@@ -4,9 +4,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
@@ -33,7 +31,6 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/objects/key.h"
-#include "s3/admission/admission.h"
 #include "s3/api/access/permissions.h"
 #include "s3/api/access/sts.h"
 #include "s3/api/buckets/settings.h"

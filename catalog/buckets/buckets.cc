@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/buckets/buckets.h"
 
-#include <optional>
-
 #include "absl/strings/str_cat.h"
-#include "catalog/buckets/bucket.h"
 #include "catalog/buckets/deleted_buckets.h"
 #include "catalog/buckets/expiry_clock.h"
 #include "catalog/buckets/forks.h"

@@ -2,7 +2,6 @@
 #include "catalog/buckets/stored_access.h"
 
 #include <nlohmann/json.hpp>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"

@@ -2,9 +2,7 @@
 #include "catalog/config/destinations.h"
 
 #include <map>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"

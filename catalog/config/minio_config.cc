@@ -2,7 +2,6 @@
 #include "catalog/config/minio_config.h"
 
 #include <utility>
-#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"

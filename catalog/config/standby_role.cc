@@ -3,16 +3,13 @@
 
 #include <atomic>
 #include <cstddef>
-#include <nlohmann/json.hpp>
 #include <set>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
-#include "catalog/records/records.h"
 #include "catalog/records/write_fence.h"
 #include "client/client.h"
 #include "common/base/status_macros.h"

@@ -2,7 +2,6 @@
 #include "catalog/documents/lifecycle_rules.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 
 #include "absl/algorithm/container.h"

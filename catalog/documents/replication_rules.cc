@@ -7,16 +7,12 @@
 #include <set>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/string_view.h"
-#include "catalog/documents/tags.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/protocol/xml.h"
 #include "catalog/records/envelope.h"

@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "catalog/records/decoded_records.h"
 #include "catalog/records/envelope.h"
-#include "catalog/records/records.h"
 #include "catalog/records/storage.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"

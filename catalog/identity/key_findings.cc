@@ -2,9 +2,7 @@
 #include "catalog/identity/key_findings.h"
 
 #include <algorithm>
-#include <map>
 #include <nlohmann/json.hpp>
-#include <set>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"

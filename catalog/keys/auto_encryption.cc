@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "catalog/buckets/buckets.h"
 #include "catalog/documents/encryption_setting.h"
 #include "catalog/keys/key_ring_store.h"
 #include "catalog/keys/vault/keys.h"

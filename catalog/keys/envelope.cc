@@ -7,9 +7,7 @@
 #include <openssl/rand.h>
 
 #include <climits>
-#include <optional>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -20,7 +18,6 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/check.h"
-#include "common/security/crypto.h"
 
 namespace ballast::s3::crypto {
 namespace {

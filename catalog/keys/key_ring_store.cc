@@ -6,7 +6,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/config/stored_config.h"
-#include "catalog/keys/envelope.h"
 #include "catalog/keys/vault/keys.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/records/records.h"

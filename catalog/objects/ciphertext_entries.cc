@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/objects/ciphertext_entries.h"
 
-#include <string>
-
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "catalog/documents/tags.h"
-#include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
 
 namespace ballast::s3 {

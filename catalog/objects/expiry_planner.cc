@@ -2,7 +2,6 @@
 #include "catalog/objects/expiry_planner.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/strings/match.h"
 #include "catalog/objects/object_facts.h"

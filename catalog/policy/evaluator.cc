@@ -2,8 +2,6 @@
 #include "catalog/policy/evaluator.h"
 
 #include <algorithm>
-#include <memory>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -11,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "catalog/policy/clients.h"
-#include "catalog/policy/grants.h"
 #include "catalog/policy/pattern.h"
 #include "common/types/limits.h"
 

@@ -6,12 +6,9 @@
 #include <initializer_list>
 #include <map>
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <ranges>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -25,7 +22,6 @@
 #include "absl/types/span.h"
 #include "catalog/policy/actions.h"
 #include "catalog/policy/grants.h"
-#include "catalog/policy/pattern.h"
 #include "common/base/json_syntax.h"
 #include "common/base/status_macros.h"
 

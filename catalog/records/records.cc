@@ -14,7 +14,6 @@
 #include "catalog/records/envelope.h"
 #include "catalog/records/storage.h"
 #include "client/master/cache_age.h"
-#include "common/base/status_macros.h"
 #include "common/env/memory_budget.h"
 #include "common/types/error.h"
 #include "common/types/error_texts.h"

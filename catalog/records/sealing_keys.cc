@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "catalog/records/records.h"
 #include "client/health/findings.h"

@@ -3,9 +3,7 @@
 
 #include <algorithm>
 #include <atomic>
-#include <nlohmann/json.hpp>
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "absl/strings/escaping.h"

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/admission/rate_limiter.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 #include "catalog/protocol/errors.h"
 #include "common/base/status_macros.h"

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/api/arguments.h"
 
-#include <optional>
-#include <string>
-
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"

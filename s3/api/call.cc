@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/api/call.h"
 
-#include <string>
-
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/buckets/stored_access.h"

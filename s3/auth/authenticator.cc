@@ -5,7 +5,6 @@
 #include <array>
 #include <map>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -17,9 +16,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "catalog/protocol/s3_error.h"
-#include "catalog/protocol/target.h"
 #include "common/base/status_macros.h"
-#include "s3/auth/signature_v4.h"
 
 namespace ballast::s3 {
 namespace {

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <boost/endian/conversion.hpp>
-#include <cstdint>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"

@@ -9,7 +9,6 @@
 #include <cstring>
 #include <deque>
 #include <mutex>
-#include <string>
 #include <thread>
 #include <type_traits>
 #include <utility>

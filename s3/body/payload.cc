@@ -10,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "catalog/protocol/s3_error.h"
 #include "catalog/protocol/target.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"

@@ -15,7 +15,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "s3/integrations/oidc/fetch.h"
-#include "s3/integrations/oidc/provider.h"
 #include "s3/integrations/oidc/provider_store.h"
 
 namespace ballast::s3 {

@@ -2,7 +2,6 @@
 #include "s3/events/delivery_round.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <iterator>
 #include <map>
 #include <nlohmann/json.hpp>

@@ -4,16 +4,12 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
-#include <string>
 #include <string_view>
 #include <unordered_set>
-#include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/config/destinations.h"
-#include "catalog/config/webhooks.h"
 #include "catalog/documents/notification_rules.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"

@@ -11,7 +11,6 @@
 #include "catalog/protocol/curl_handles.h"
 #include "catalog/protocol/url.h"
 #include "common/env/clock.h"
-#include "s3/events/delivery_round.h"
 
 namespace ballast::s3 {
 namespace {

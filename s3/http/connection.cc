@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <boost/asio/read.hpp>
 #include <boost/asio/socket_base.hpp>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"

@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "common/base/byte_units.h"
-#include "common/env/memory_budget.h"
 #include "common/env/sockets/tcp_socket.h"
 
 namespace ballast::s3 {

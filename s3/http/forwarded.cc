@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/http/forwarded.h"
 
-#include <vector>
-
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "common/base/ip_network.h"
 
 namespace ballast::s3 {
 namespace {

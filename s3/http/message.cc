@@ -6,8 +6,6 @@
 #include <boost/version.hpp>
 
 #include <algorithm>
-#include <string>
-#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"

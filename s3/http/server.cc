@@ -14,27 +14,19 @@
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
-#include <memory>
-#include <optional>
-#include <string>
 #include <system_error>
 #include <thread>
 #include <utility>
-#include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/memory/memory.h"
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"
 #include "common/env/sockets/tcp_socket.h"
-#include "common/env/steady_condition.h"
 #include "s3/http/connection.h"
 #include "s3/http/own_certificate.h"
 

@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <utility>
 
 #include "absl/memory/memory.h"
 #include "absl/status/status.h"

@@ -4,13 +4,11 @@
 #include <algorithm>
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "catalog/keys/key_ring_store.h"
 #include "catalog/keys/vault/keys.h"
 #include "catalog/keys/vault/transit.h"
 #include "common/base/status_macros.h"

@@ -2,16 +2,10 @@
 #include "catalog/keys/vault/transit.h"
 
 #include <algorithm>
-#include <functional>
-#include <memory>
 #include <nlohmann/json.hpp>
-#include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/escaping.h"
@@ -19,8 +13,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "absl/synchronization/mutex.h"
-#include "catalog/keys/vault/settings.h"
 #include "catalog/protocol/curl_handles.h"
 #include "catalog/protocol/url.h"
 #include "catalog/records/envelope.h"
@@ -30,7 +22,6 @@
 #include "client/master/writer_scope.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/base/steady_time.h"
 #include "common/cli/text_file.h"
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"

@@ -3,7 +3,6 @@
 
 #include <unistd.h>
 
-#include <memory>
 #include <set>
 #include <utility>
 

@@ -2,7 +2,6 @@
 #include "s3/api/access/permissions.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,7 +27,6 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "s3/admission/rate_limiter.h"
-#include "s3/api/call.h"
 #include "s3/api/dialect.h"
 #include "s3/api/objects/put.h"
 #include "s3/api/objects/replicas.h"

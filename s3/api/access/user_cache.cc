@@ -4,9 +4,7 @@
 #include <utility>
 
 #include "catalog/identity/named_policies.h"
-#include "catalog/identity/users.h"
 #include "catalog/policy/grants.h"
-#include "catalog/records/records.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "s3/integrations/ldap/accounts.h"

@@ -12,7 +12,6 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
 #include "catalog/buckets/replication_store.h"
 #include "catalog/config/webhooks.h"
 #include "catalog/documents/notification_rules.h"

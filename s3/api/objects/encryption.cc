@@ -12,8 +12,6 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "catalog/documents/encryption_setting.h"
-#include "catalog/keys/envelope.h"
-#include "catalog/objects/object_facts.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/protocol/xml.h"
 #include "client/master/cache_age.h"

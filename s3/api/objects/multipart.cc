@@ -3,9 +3,7 @@
 
 #include <algorithm>
 #include <map>
-#include <optional>
 #include <ranges>
-#include <string>
 #include <vector>
 
 #include "absl/algorithm/container.h"

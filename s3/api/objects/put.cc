@@ -2,10 +2,6 @@
 #include "s3/api/objects/put.h"
 
 #include <algorithm>
-#include <functional>
-#include <optional>
-#include <string>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
@@ -24,10 +20,8 @@
 #include "s3/api/access/permissions.h"
 #include "s3/api/buckets/settings.h"
 #include "s3/api/handlers.h"
-#include "s3/api/objects/encryption.h"
 #include "s3/api/objects/replicas.h"
 #include "s3/api/objects/versions.h"
-#include "s3/body/payload.h"
 
 namespace ballast::s3 {
 namespace {

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/api/objects/replicas.h"
 
-#include <cstdint>
-#include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -15,7 +12,6 @@
 #include "catalog/config/standby_role.h"
 #include "catalog/documents/encryption_setting.h"
 #include "catalog/objects/ciphertext_entries.h"
-#include "catalog/objects/replicas.h"
 #include "catalog/objects/unbucketed_objects.h"
 #include "catalog/protocol/errors.h"
 #include "client/object/versions.h"
@@ -25,7 +21,6 @@
 #include "common/types/objects/key.h"
 #include "s3/api/access/permissions.h"
 #include "s3/api/buckets/settings.h"
-#include "s3/api/objects/put.h"
 #include "s3/api/objects/versions.h"
 
 namespace ballast::s3 {

@@ -8,24 +8,18 @@
 
 #include <algorithm>
 #include <atomic>
-#include <memory>
 #include <optional>
-#include <string>
 #include <thread>
 #include <utility>
-#include <vector>
 
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "catalog/config/webhooks.h"
 #include "catalog/protocol/curl_handles.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
 #include "common/env/sockets/local_socket.h"
 #include "s3/integrations/brokers/amqp_session.h"
-#include "s3/integrations/brokers/settings.h"
 
 namespace ballast::s3::brokers {
 namespace {

@@ -11,7 +11,6 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "s3/auth/sessions.h"
-#include "s3/integrations/ldap/person.h"
 
 namespace ballast::s3::ldap {
 namespace {

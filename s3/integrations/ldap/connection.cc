@@ -12,15 +12,11 @@
 
 #include <cerrno>
 #include <cstddef>
-#include <memory>
-#include <string>
 #include <system_error>
 #include <utility>
 
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "client/master/recent_values.h"
-#include "client/public/cancellation.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/printable.h"
@@ -30,7 +26,6 @@
 #include "common/env/files/system_authorities.h"
 #include "common/env/sockets/local_socket.h"
 #include "s3/integrations/ldap/lookup.h"
-#include "s3/integrations/ldap/settings.h"
 
 struct ssl_st;
 

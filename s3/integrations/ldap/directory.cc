@@ -4,12 +4,10 @@
 #include <algorithm>
 #include <atomic>
 #include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -28,9 +26,6 @@
 #include "common/types/error.h"
 #include "protos/findings.pb.h"
 #include "s3/auth/login_limiter.h"
-#include "s3/integrations/ldap/accounts.h"
-#include "s3/integrations/ldap/lookup.h"
-#include "s3/integrations/ldap/person.h"
 
 namespace ballast::s3::ldap {
 namespace {

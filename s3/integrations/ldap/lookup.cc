@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
-#include <memory>
 #include <set>
 #include <system_error>
 #include <thread>
@@ -21,7 +20,6 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "s3/integrations/ldap/connection.h"
-#include "s3/integrations/ldap/person.h"
 
 namespace ballast::s3::ldap {
 namespace {

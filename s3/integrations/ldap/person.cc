@@ -2,10 +2,8 @@
 #include "s3/integrations/ldap/person.h"
 
 #include <algorithm>
-#include <optional>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"

@@ -19,7 +19,6 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "catalog/policy/pattern.h"
-#include "catalog/protocol/s3_error.h"
 #include "catalog/records/envelope.h"
 #include "common/base/json_syntax.h"
 #include "common/base/printable.h"

@@ -13,7 +13,6 @@
 #include "common/types/limits.h"
 #include "common/types/objects/key.h"
 #include "s3/integrations/oidc/accounts.h"
-#include "s3/integrations/oidc/provider.h"
 
 namespace ballast::s3::oidc {
 namespace {

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "s3/integrations/oidc/provider.h"
 
 namespace ballast::s3::oidc {
 

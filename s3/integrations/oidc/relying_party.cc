@@ -2,7 +2,6 @@
 #include "s3/integrations/oidc/relying_party.h"
 
 #include <initializer_list>
-#include <utility>
 #include <vector>
 
 #include "absl/algorithm/container.h"
