@@ -363,7 +363,11 @@ std::string ObjectChecksum(const ChosenParts& parts, ChecksumKind kind, absl::st
   for (const v1::PartInfo* part : parts) {
     const std::string checksum = ChecksumOfPart(*part, kind);
     if (checksum.empty()) return "";
-    all = full ? CombineCrcs(kind, all, checksum, PlainSizeOf(*part)) : std::move(all) + checksum;
+    if (full) {
+      all = CombineCrcs(kind, all, checksum, PlainSizeOf(*part));
+    } else {
+      all += checksum;
+    }
   }
   return full ? absl::Base64Escape(all)
               : absl::StrCat(absl::Base64Escape(ComputeChecksum(kind, all)), "-", parts.size());
