@@ -94,15 +94,19 @@ absl::Status RunIntegrationTest(client::Command& command, const IntegrationFlags
                    response.ok() ? " passed" : " FAILED: ", response.problem(), "\n"));
 }
 
+std::string HealthText(api::Integration::Health health) {
+  if (health == api::Integration::HEALTH_UNSPECIFIED) return "not known";
+  // The store also says this of a service that it has never contacted.
+  if (health == api::Integration::HEALTH_OK) return "no errors reported";
+  return absl::AsciiStrToLower(absl::StripPrefix(api::Integration::Health_Name(health), "HEALTH_"));
+}
+
 std::string IntegrationText(const api::Integration& one) {
   std::string text = absl::StrCat(one.entry(), "  ", one.address(), "\n");
   const auto add = [&text](absl::string_view name, const std::string& value) {
     if (!value.empty()) absl::StrAppendFormat(&text, "  %-24s%s\n", name, value);
   };
-  add("health", one.health() == api::Integration::HEALTH_UNSPECIFIED
-                    ? "not known"
-                    : absl::AsciiStrToLower(absl::StripPrefix(
-                          api::Integration::Health_Name(one.health()), "HEALTH_")));
+  add("health", HealthText(one.health()));
   add("problem", one.problem());
   add("arn", one.arn());
   add("buckets", absl::StrJoin(one.buckets(), " "));

@@ -107,7 +107,8 @@ class IntegrationTest(IntegrationCase):
         self.assertIn("FAILED", self.integration("test", *moved, "auth_token=", status=1))
         subscribe(self.client(), "files", rule("hook"))
         self.assert_delivers(receiver)
-        self.assertRegex(self.integration("list"), r"(?s)health +ok.*buckets +files.*auth_token +\(secret\)")
+        listed = self.integration("list")
+        self.assertRegex(listed, r"(?s)health +no errors reported.*buckets +files.*auth_token +\(secret\)")
         for words in (("remove", entry), ("add", entry, "enable=off")):
             self.assertIn("used by files", self.integration(*words, status=1))
         self.integration("remove", entry, "--force")
