@@ -69,10 +69,18 @@ std::string DigestOrDefault(const Supplied& supplied, const std::string& name,
   return digest == nullptr ? "" : *digest;
 }
 
+// MinIO's form of a user lacks two fields, whose defaults at the destination are not empty.
+std::string EarlierDigest(const Supplied& earlier, const std::string& name,
+                          const std::string& field) {
+  if (const std::string* const digest = FindDigest(earlier, name, field)) return *digest;
+  if (field == "display_name") return DigestOfValue(absl::StripPrefix(name, "user "));
+  return field == "manage_keys" ? DigestOrDefault(earlier, name, "minio_rules") : "";
+}
+
 // An omitted field would keep its value at the destination.
 void SetToDefault(admin::Message& entry, const std::string& name) {
   const auto* const field = entry.GetDescriptor()->FindFieldByName(name);
-  if (field == nullptr || field->is_repeated() || name == "secret") return;
+  if (field == nullptr || field->is_repeated() || name == "secret" || name == "manage_keys") return;
   const auto& values = *entry.GetReflection();
   if (values.HasField(entry, field)) return;
   using Field = google::protobuf::FieldDescriptor;
@@ -177,7 +185,7 @@ bool FollowedIdentities::Reduce(const std::string& name, admin::Message& entry) 
   }
   bool has_change = false;
   admin::OmitFields(entry, [&](const std::string& field, const std::string& digest) {
-    const std::string before = DigestOrDefault(earlier_, name, field);
+    const std::string before = EarlierDigest(earlier_, name, field);
     const std::string here = DigestOrDefault(stored_, name, field);
     if (digest == here) return true;
     if (digest == before) {

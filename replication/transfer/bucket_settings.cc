@@ -468,7 +468,14 @@ absl::Status CloseExistingBucket(const BucketJob& job, const std::string& own, b
                        (!own.empty() && iam::LoadPolicy(own, job.bucket)->is_public);
   if (!exposes) return absl::OkStatus();
   ASSIGN_OR_RETURN(const bool is_empty, IsBucketEmpty(job.destination, job.Request()));
-  if (is_empty || is_replaced) return WriteBarrier(job, own, kImportBarrier, is_empty);
+  if (is_empty || is_replaced) {
+    absl::Status status = WriteBarrier(job, own, kImportBarrier, is_empty);
+    if (own.empty() || ErrorCodeOf(status) != "MalformedPolicy") return status;
+    // The policy has no room for a barrier. One that stops all accounts also does the work of its Denies.
+    RETURN_IF_ERROR(WriteBarrier(job, "", kImportBarrier, /*is_unused=*/true));
+    NoteImportedSetting(job, "policy", "");
+    return SaveOrigins(job);
+  }
   // The policy may never be copied to a bucket that is in use, which would then stay closed.
   return job.options.force_settings
              ? absl::OkStatus()

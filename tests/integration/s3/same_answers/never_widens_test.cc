@@ -7,6 +7,7 @@
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
+#include "catalog/policy/policy.h"
 #include "common/base/log.h"
 #include "importer/apply/provision.h"
 #include "programs/ballastd/start/start_settings.h"
@@ -197,6 +198,38 @@ TEST_P(NeverWidensTest, ByATakeoverOrAReturn) {
   RunSwitch("ReturnFromCopy", store_, standby);
   EXPECT_EQ(Widenings(of_copy, Decisions(store_)), "");
   EXPECT_TRUE(store_.Root().Get("/" + kBuckets.front()).ok());
+}
+
+TEST(RepeatedImportTest, FollowsAUserWhoNoLongerFitsMinioArchives) {
+  TestStore source;
+  TestStore destination;
+  for (const std::string& bucket : kBuckets) source.Root().Put("/" + bucket).Must();
+  source.Admin("ImportIdentities", Json::parse(R"({"identities": {
+    "groups": [{"name": "guests"}],
+    "users": [{"name": "carol", "secret": "secret-of-carol", "minio_rules": true,
+               "groups": {"names": ["guests"]}}]}})"));
+  Import(source, destination);
+  source.Admin("UpdateUser", {{"name", "carol"}, {"manage_keys", false}});
+  Import(source, destination, /*is_last=*/true);
+  const Json users = destination.Admin("ExportIdentities")["users"];
+  EXPECT_EQ(users.at(0)["manage_keys"], false);
+}
+
+TEST(RepeatedImportTest, ReplacesAPolicyThatHasNoRoomForABarrier) {
+  TestStore source;
+  TestStore destination;
+  for (const std::string& bucket : kBuckets) source.Root().Put("/" + bucket).Must();
+  source.Root().Put("/team/key", "text").Must();
+  Json policy = Json::parse(R"({"Version": "2012-10-17", "Statement": [{"Sid": "", "Effect": "Deny",
+    "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::team/secret"}]})");
+  for (const size_t bytes : {s3::iam::kPolicyBytesMax - policy.dump().size(), size_t{1}}) {
+    policy["Statement"][0]["Sid"] = std::string(bytes, 'a');
+    policy["Statement"][0]["Resource"] =
+        absl::StrCat("arn:aws:s3:::team/", bytes == 1 ? "hidden" : "secret");
+    source.Root().Put("/team?policy", policy.dump()).Must();
+    Import(source, destination);
+    EXPECT_EQ(destination.Root().Get("/team?policy").json(), policy);
+  }
 }
 
 auto Seeds() {
