@@ -183,7 +183,12 @@ absl::StatusOr<api::ListWebhooksResponse> ListWebhooks(Call& call,
       response.add_warnings(PrintableText(read.status().message()));
       continue;
     }
-    *response.add_webhooks() = ListedTarget(name, uses[name], read->origin, read->aws_format);
+    api::Webhook& listed = *response.add_webhooks() =
+        ListedTarget(name, uses[name], read->origin, read->aws_format);
+    if (read->configured || call.is_brief) continue;
+    const absl::StatusOr<s3::Webhook> opened = webhooks.Open(name);
+    listed.set_has_token(!opened.ok() || !opened->token.empty());
+    listed.set_has_authorities(!read->certificates.empty());
   }
   ListBrokers(call, uses, response);
   for (const auto& [name, use] : uses) {

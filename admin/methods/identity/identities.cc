@@ -443,6 +443,9 @@ absl::StatusOr<api::ListOpenIdProvidersResponse> ListOpenIdProviders(
     }
     api::OpenIdProvider& view = *response.add_providers() = OpenIdProviderView(stored->settings);
     view.set_from_variables(!stored->nodes.empty());
+    view.set_has_jwks(!stored->settings.jwks.empty());
+    view.set_has_authorities(!stored->settings.certificates.empty());
+    view.set_has_client_secret(!stored->settings.client_secret.empty());
   }
   return response;
 }

@@ -303,6 +303,9 @@ absl::StatusOr<api::ListDestinationsResponse> ListDestinations(
     for (const std::string& bucket : BucketsOfDestination(found, name)) message.add_buckets(bucket);
     AddLimitations(call, message);
     message.set_all_buckets(HasStoreRule(found, name));
+    if (read->proxy.empty()) continue;
+    const absl::StatusOr<s3::Destination> opened = destinations.Unseal(name);
+    message.set_has_proxy_credentials(!opened.ok() || !opened->proxy_credentials.empty());
   }
   return response;
 }
