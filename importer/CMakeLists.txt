@@ -3,7 +3,7 @@
 
 ballast_library(importer_logic
   SOURCES
-    apply/bucket_documents.cc apply/classes.cc apply/document.cc apply/export.cc apply/fields.cc
+    apply/bucket_documents.cc apply/classes.cc apply/document.cc apply/export.cc apply/fields.cc apply/sections.cc
     backup/added_disks.cc backup/disk_survey.cc backup/install.cc backup/restore.cc backup/restore_keys.cc
     minio/difference_plan.cc minio/downtime.cc
     minio/disks/byte_stream.cc minio/disks/content.cc minio/disks/data_keys.cc minio/disks/deployment.cc

@@ -261,7 +261,7 @@ std::vector<Row> MakeRows() {
        .replication = kNamesDestinations,
        .import = Excluded{"set it up again with 'ballast replicate add'"},
        .minio = "ReplicationConfigXML",
-       .apply = kNamesDestinations},
+       .apply = Excluded{"the file has sections of its own for it"}},
       {.name = "snapshots and views",
        .fields = {{"snapshots", &Bucket::snapshots}, {"view", &Bucket::view}},
        .undo = Excluded{"a bucket with snapshots cannot be deleted, and a view is not kept"},

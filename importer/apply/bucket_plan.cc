@@ -83,10 +83,7 @@ class BucketPlanner {
     const bool inherits =
         !exists_ && wanted_.fork.has_value() && absl::string_view(subresource) == "encryption";
     if (!exists_ && !inherits) return "";
-    absl::StatusOr<std::string> text =
-        api_.Send("GET", inherits ? wanted_.fork->value.parent() : wanted_.name, subresource, "");
-    if (absl::IsNotFound(text.status())) return "";
-    return text;
+    return api_.Read(inherits ? wanted_.fork->value.parent() : wanted_.name, subresource);
   }
 
   void AddRequest(const char* setting, int line, const char* method, const char* subresource,
@@ -290,8 +287,7 @@ class BucketPlanner {
     const std::string& interim = steps.size() == 1 ? stored : steps.front().result.policy;
     if (!s3::SetPolicy(goal, interim).ok()) return absl::OkStatus();
     plan_.steps.back().close = [&api = api_, name = wanted_.name, stored, interim] {
-      if (interim == stored) return absl::OkStatus();
-      return api.Send(interim.empty() ? "DELETE" : "PUT", name, "policy", interim).status();
+      return interim == stored ? absl::OkStatus() : api.Write(name, "policy", interim);
     };
     return absl::OkStatus();
   }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -35,6 +36,7 @@
 #include "common/types/cluster/class_map.h"
 #include "importer/apply/bucket_documents.h"
 #include "importer/apply/classes.h"
+#include "importer/apply/sections.h"
 
 namespace ballast::apply {
 namespace {
@@ -584,57 +586,57 @@ class DocumentReader {
 
   void Read(const Node& root) {
     if (root.kind == Node::Kind::kNull) return Warn(1, "the file is empty");
-    const Fields top(root, "the file",
-                     {"buckets", "policies", "groups", "users", "keys", "integrations", "ldap",
-                      "disks", "classes", "protection", "settings", "kms_keys", "optional_secrets"},
-                     problems_);
+    std::vector<absl::string_view> known = {
+        "buckets", "policies", "groups",     "users",    "keys",     "integrations",    "ldap",
+        "disks",   "classes",  "protection", "settings", "kms_keys", "optional_secrets"};
+    for (const Section& section : Sections()) known.emplace_back(section.name);
+    const Fields top(root, "the file", known, problems_);
     if (top.Flag("optional_secrets") == true) problems_.unset_variables.emplace();
     ReadProtection(top, "", document_);
     ReadStoreSettings(top, document_);
     for (std::string& name : top.Texts("kms_keys").value_or(std::vector<std::string>()))
       document_.kms_keys.push_back({std::move(name), top.LineOf("kms_keys")});
-    ReadSection(top, "buckets", &DocumentReader::ReadBucket);
-    ReadSection(top, "policies", &DocumentReader::ReadPolicy);
-    ReadSection(top, "groups", &DocumentReader::ReadGroup);
-    ReadSection(top, "users", &DocumentReader::ReadUser);
-    ReadSection(top, "keys", &DocumentReader::ReadKey);
-    ReadSection(top, "integrations", &DocumentReader::ReadIntegration);
-    ReadSection(top, "ldap", &DocumentReader::ReadLdapMapping);
-    ReadSection(top, "disks", &DocumentReader::ReadDisk);
-    ReadSection(top, "classes", &DocumentReader::ReadClass);
+    ReadSection(top, "buckets", [this](const Node& node) { ReadBucket(node); });
+    ReadSection(top, "policies", [this](const Node& node) { ReadPolicy(node); });
+    ReadSection(top, "groups", [this](const Node& node) { ReadGroup(node); });
+    ReadSection(top, "users", [this](const Node& node) { ReadUser(node); });
+    ReadSection(top, "keys", [this](const Node& node) { ReadKey(node); });
+    ReadSection(top, "integrations", [this](const Node& node) {
+      document_.integrations.push_back({ReadIntegrationEntry(node, problems_), node.line});
+      Register("integration", document_.integrations.back().value.entry(), node.line);
+      NoteUnsetSecret("integration", document_.integrations.back().value.entry());
+    });
+    ReadSection(top, "ldap", [this](const Node& node) {
+      const auto mapping = ReadLdapEntry(node, problems_);
+      document_.ldap_mappings.push_back({mapping, node.line});
+      Register("DN", absl::AsciiStrToLower(mapping.user() + mapping.group()), node.line);
+    });
+    ReadSection(top, "disks", [this](const Node& node) {
+      document_.disks.push_back({ReadDiskEntry(node, problems_), node.line});
+      Register("disk", document_.disks.back().value.servers(0), node.line);
+    });
+    ReadSection(top, "classes", [this](const Node& node) {
+      document_.classes.push_back({ReadClassEntry(node, problems_), node.line});
+      Register("class", document_.classes.back().value.name(), node.line);
+    });
+    for (const Section& section : Sections()) {
+      ReadSection(top, section.name, [&](const Node& node) {
+        const admin::Json fields = ReadLike(node, section.form, section.key_fields, problems_);
+        document_.entries.push_back({{&section, fields}, node.line});
+        NoteUnsetSecret(section.kind, Register(section.kind, section.NameOf(fields), node.line));
+      });
+    }
   }
 
  private:
   void ReadSection(const Fields& top, absl::string_view name,
-                   void (DocumentReader::*read)(const Node&)) {
+                   absl::FunctionRef<void(const Node&)> read) {
     const Node* const section = top.Find(name);
     if (section == nullptr || section->kind == Node::Kind::kNull) return;
     for (const Node* const node : top.List(name).value_or(std::vector<const Node*>())) {
       if (problems_.AreTooMany()) return;
-      (this->*read)(*node);
+      read(*node);
     }
-  }
-
-  void ReadIntegration(const Node& node) {
-    document_.integrations.push_back({ReadIntegrationEntry(node, problems_), node.line});
-    Register("integration", document_.integrations.back().value.entry(), node.line);
-    NoteUnsetSecret("integration", document_.integrations.back().value.entry());
-  }
-
-  void ReadDisk(const Node& node) {
-    document_.disks.push_back({ReadDiskEntry(node, problems_), node.line});
-    Register("disk", document_.disks.back().value.servers(0), node.line);
-  }
-
-  void ReadClass(const Node& node) {
-    document_.classes.push_back({ReadClassEntry(node, problems_), node.line});
-    Register("class", document_.classes.back().value.name(), node.line);
-  }
-
-  void ReadLdapMapping(const Node& node) {
-    const auto mapping = ReadLdapEntry(node, problems_);
-    document_.ldap_mappings.push_back({mapping, node.line});
-    Register("DN", absl::AsciiStrToLower(mapping.user() + mapping.group()), node.line);
   }
 
   // After the secrets of this entry have been read.
@@ -697,7 +699,7 @@ class DocumentReader {
     const Fields fields(node, "a user",
                         {"name", "secret", "secret_env", "secret_file", "policies", "groups",
                          "policy", "policy_file", "disabled", "display_name", "email",
-                         "create_buckets", "manage_keys", "minio_rules", "limits"},
+                         "create_buckets", "manage_keys", "minio_rules", "limits", "ldap"},
                         problems_);
     Identities::User& user = *document_.identities.add_users();
     user.set_name(Register("user", fields.RequiredText("name"), node.line));
@@ -713,6 +715,13 @@ class DocumentReader {
     if (const auto flag = fields.Flag("manage_keys")) user.set_manage_keys(*flag);
     if (const auto flag = fields.Flag("minio_rules")) user.set_minio_rules(*flag);
     if (const auto limits = ReadLimits(fields)) *user.mutable_limits() = *limits;
+    const Node* const person = fields.Find("ldap");
+    if (person == nullptr) return;
+    const auto form = admin::Json::parse(
+        R"({"dn": "", "username": "", "groups": [""], "id": "", "suspended_unix_ms": 0})");
+    const nlohmann::json given(ReadLike(*person, form, 1, problems_));
+    problems_.Check(person->line, "ldap",
+                    admin::FromJson(given, admin::UnknownFields::kReject, *user.mutable_ldap()));
   }
 
   void ReadKey(const Node& node) {
@@ -763,6 +772,15 @@ absl::StatusOr<std::shared_ptr<const Document>> ReadDocument(const std::string& 
   DocumentReader(*document, problems).Read(**root);
   RETURN_IF_ERROR(problems.ToStatus());
   return document;
+}
+
+absl::Status FailureAt(const Document& document, int line, const absl::Status& status,
+                       absl::string_view subject) {
+  if (status.ok()) return status;
+  // INVALID_ARGUMENT would promise that nothing was changed.
+  return {absl::IsInvalidArgument(status) ? absl::StatusCode::kFailedPrecondition : status.code(),
+          Located(document.path, line,
+                  absl::StrCat(subject, subject.empty() ? "" : ": ", status.message()))};
 }
 
 WantedBucket::Setting& WantedBucket::DocumentOf(absl::string_view field) {

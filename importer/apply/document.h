@@ -58,6 +58,12 @@ struct WantedBucket {
   Setting& DocumentOf(absl::string_view field);
 };
 
+struct Section;
+struct SectionEntry {
+  const Section* section;
+  admin::Json fields;  // those that the file gives (sections.h)
+};
+
 struct Document {
   std::string path;
   std::vector<WantedBucket> buckets;
@@ -71,6 +77,7 @@ struct Document {
   std::map<std::pair<std::string, std::string>, std::string> unset_secrets;
   std::vector<AtLine<v1::admin::PutIntegrationRequest>> integrations;
   std::vector<AtLine<v1::admin::AttachLdapPoliciesRequest>> ldap_mappings;
+  std::vector<AtLine<SectionEntry>> entries;                 // in the order of Sections()
   std::map<std::pair<std::string, std::string>, int> lines;  // of the entries, by kind and name
   std::vector<std::string> warnings;                         // "FILE:LINE: text"
 };
@@ -78,5 +85,9 @@ struct Document {
 // Reads the file, with the secrets and policies that it refers to, and checks everything that needs no store.
 //   INVALID_ARGUMENT  a line "FILE:LINE: problem" for each problem; none quotes a secret
 absl::StatusOr<std::shared_ptr<const Document>> ReadDocument(const std::string& path);
+
+// A failure of the store with the line that has caused it, for when something may have been changed.
+absl::Status FailureAt(const Document& document, int line, const absl::Status& status,
+                       absl::string_view subject = "");
 
 }  // namespace ballast::apply

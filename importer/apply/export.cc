@@ -11,19 +11,17 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "catalog/documents/notification_rules.h"
 #include "catalog/documents/undo_window_text.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "importer/apply/bucket_documents.h"
 #include "importer/apply/classes.h"
-#include "protos/admin_service.pb.h"
+#include "importer/apply/sections.h"
 
 namespace ballast::apply {
 namespace {
 
 using admin::Json;
-namespace api = v1::admin;
 
 Json NamesJson(const auto& names) { return std::ranges::to<std::vector<std::string>>(names); }
 
@@ -53,12 +51,7 @@ class Exporter {
     RETURN_IF_ERROR(AddIntegrations());
     RETURN_IF_ERROR(AddBuckets());
     RETURN_IF_ERROR(AddIdentities());
-    ASSIGN_OR_RETURN(const auto destinations,
-                     Ask<api::ListDestinationsResponse>(api::ListDestinationsRequest()));
-    for (const auto& one : destinations.destinations()) LeaveOut("replication to", one.name());
-    ASSIGN_OR_RETURN(const auto providers,
-                     Ask<api::ListOpenIdProvidersResponse>(api::ListOpenIdProvidersRequest()));
-    for (const auto& one : providers.providers()) LeaveOut("the OpenID provider", one.name());
+    RETURN_IF_ERROR(AddSections());
     return Exported{std::move(file_), std::move(left_out_)};
   }
 
@@ -136,17 +129,6 @@ class Exporter {
       }
       file_["integrations"].push_back(std::move(entry));
     }
-    ASSIGN_OR_RETURN(const auto targets,
-                     Ask<api::ListWebhooksResponse>(api::ListWebhooksRequest()));
-    for (const api::Webhook& one : targets.webhooks()) {  // those of `ballast webhook add`
-      const std::string entry = s3::EntryOfEventTarget(one.name());
-      if (one.origin().empty() ||
-          std::ranges::contains(listed.integrations(), entry, &api::Integration::entry))
-        continue;
-      file_["integrations"].push_back(
-          {{"name", entry}, {"endpoint_env", VariableFor(entry + "_endpoint")}});
-      LeaveOut("any token, authority or format of the webhook", one.name());
-    }
     const auto keys = Ask<api::ListKmsKeysResponse>(api::ListKmsKeysRequest());
     if (!absl::IsFailedPrecondition(keys.status()) && !absl::IsUnimplemented(keys.status()))
       RETURN_IF_ERROR(keys.status());
@@ -157,10 +139,42 @@ class Exporter {
     return absl::OkStatus();
   }
 
+  absl::Status AddSections() {
+    for (const Section& section : Sections()) {
+      ASSIGN_OR_RETURN(const Json entries, section.Read({api_, admin_}));
+      for (const Json& stored : entries) {
+        Json& entry = file_[section.name].emplace_back();
+        for (const auto& [name, value] : stored.items()) {
+          if (section.form[name].is_null() && value == true) {
+            entry[name + "_env"] =
+                VariableFor(absl::StrCat(section.kind, "_", section.NameOf(stored), "_", name));
+          } else {
+            entry[name] = value;
+          }
+        }
+      }
+    }
+    ASSIGN_OR_RETURN(const auto providers,
+                     Ask<api::ListOpenIdProvidersResponse>(api::ListOpenIdProvidersRequest()));
+    for (const api::OpenIdProvider& one : providers.providers()) {
+      const std::string entry =
+          one.name() == "default" ? "identity_openid" : "identity_openid:" + one.name();
+      const auto describes = [&entry](const Json& given) { return given["entry"] == entry; };
+      if (one.from_variables() && std::ranges::none_of(file_["config"], describes))
+        LeaveOut("the variables or flags of the OpenID provider", one.name());
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status AddBuckets() {
     ASSIGN_OR_RETURN(auto listed, Ask<api::ListBucketsResponse>(api::ListBucketsRequest()));
     ASSIGN_OR_RETURN(const auto views, Ask<api::ListViewsResponse>(api::ListViewsRequest()));
     for (const api::View& view : views.views()) LeaveOut("the view", view.name());
+    ASSIGN_OR_RETURN(const auto taken,
+                     Ask<api::ListSnapshotsResponse>(api::ListSnapshotsRequest()));
+    for (const api::Snapshot& one : taken.snapshots()) {
+      if (!one.has_fork()) LeaveOut("the snapshot", absl::StrCat(one.bucket(), "/", one.name()));
+    }
     for (const bool forks : {false, true}) {  // a parent comes first
       for (const api::Bucket& bucket : listed.buckets()) {
         if (bucket.has_fork() != forks ||
@@ -176,17 +190,13 @@ class Exporter {
     api::GetBucketRequest get;
     get.set_bucket(name);
     ASSIGN_OR_RETURN(const auto bucket, Ask<api::Bucket>(get));
-    const auto read = [&](const char* subresource) -> absl::StatusOr<std::string> {
-      absl::StatusOr<std::string> text = api_.Send("GET", name, subresource, "");
-      return absl::IsNotFound(text.status()) ? "" : text;
-    };
     Json entry = {{"name", name}};
     if (bucket.fork().moment_case() != api::Fork::MOMENT_NOT_SET) {
       LeaveOut("the parent of the fork", name);
     } else if (bucket.has_fork()) {
       entry["fork_of"] = bucket.fork().parent();
     }
-    ASSIGN_OR_RETURN(const std::string acl, read("acl"));
+    ASSIGN_OR_RETURN(const std::string acl, api_.Read(name, "acl"));
     entry["owner"] = OwnerOfAcl(acl);
     entry["versioning"] = bucket.versioning() == "suspended"
                               ? Json("suspended")
@@ -202,10 +212,10 @@ class Exporter {
                         : s3::UndoWindowText(bucket.undo().window_ms());
     for (const auto& [field, subresource] : kDocumentFields) {
       if (absl::string_view(field) == "retention" && !bucket.object_lock()) continue;
-      ASSIGN_OR_RETURN(const std::string document, read(subresource));
+      ASSIGN_OR_RETURN(const std::string document, api_.Read(name, subresource));
       entry[field] = nlohmann::json(DescribeDocument(field, document));  // sorts the fields
     }
-    ASSIGN_OR_RETURN(const std::string policy, read("policy"));
+    ASSIGN_OR_RETURN(const std::string policy, api_.Read(name, "policy"));
     entry["policy"] = PolicyJson(policy);
     file_["buckets"].push_back(std::move(entry));
     return absl::OkStatus();
@@ -220,16 +230,12 @@ class Exporter {
                                  {"policies", NamesJson(one.policies().names())},
                                  {"disabled", one.disabled()}});
     }
-    std::set<std::string> of_directory;
     for (const auto& one : all.users()) {
-      if (one.has_ldap()) {
-        of_directory.insert(one.name());
-        continue;
-      }
       Json user = {{"name", one.name()}};
       if (one.has_secret()) user["secret_env"] = VariableFor(one.name());
+      if (one.has_ldap()) user["ldap"] = admin::ToJson(one.ldap());
+      if (!one.has_ldap()) user["display_name"] = one.display_name();
       user.update({{"disabled", one.disabled()},
-                   {"display_name", one.display_name()},
                    {"email", one.email()},
                    {"groups", NamesJson(one.groups().names())},
                    {"policies", NamesJson(one.policies().names())},
@@ -241,10 +247,6 @@ class Exporter {
       file_["users"].push_back(std::move(user));
     }
     for (const auto& one : all.keys()) {
-      if (of_directory.contains(one.user())) {
-        LeaveOut("the directory user's key", one.id());
-        continue;
-      }
       const absl::Time expires = absl::FromUnixMillis(static_cast<int64_t>(one.expires_unix_ms()));
       file_["keys"].push_back(
           {{"id", one.id()},

@@ -25,7 +25,7 @@
 #include "common/base/status_macros.h"
 #include "importer/apply/bucket_plan.h"
 #include "importer/apply/classes.h"
-#include "importer/apply/store.h"
+#include "importer/apply/sections.h"
 #include "protos/admin_views.pb.h"
 #include "s3/api/parameters.h"
 #include "s3/local_operations.h"
@@ -37,175 +37,156 @@ namespace {
 // Failure: the admin methods', with the line.
 class IntegrationPlan {
  public:
-  IntegrationPlan(const Document& document, const AdminCall& admin, Problems& problems, Mode mode)
-      : document_(document), admin_(admin), problems_(problems), mode_(mode) {}
+  IntegrationPlan(const Document& document, const AdminCall& admin, Problems& problems, Mode mode,
+                  Report& report)
+      : document_(document), admin_(admin), problems_(problems), mode_(mode), report_(report) {}
 
   // Notes in `problems` what cannot be done, including references of buckets. It changes nothing.
-  absl::Status Plan();
+  absl::Status Plan() {
+    for (const Integration& one : document_.integrations) RETURN_IF_ERROR(PlanIntegration(one));
+    for (const Mapping& one : document_.ldap_mappings) RETURN_IF_ERROR(PlanMapping(one));
+    for (const WantedBucket& bucket : document_.buckets) {
+      if (bucket.events.has_value()) RETURN_IF_ERROR(CheckTargets(*bucket.events));
+    }
+    return absl::OkStatus();
+  }
+
   // The key services and event targets, which buckets need.
   absl::Status RunServices() { return Put(/*directory=*/false); }
-  // The mappings and then the directory, which let people in.
-  absl::Status RunDirectory();
 
-  bool changes_access() const;
-  const Report& report() const { return report_; }
-  Report& report() { return report_; }
+  // The mappings and then the directory, which let people in.
+  absl::Status RunDirectory() {
+    for (const Mapping& one : mappings_) {
+      api::AttachLdapPoliciesResponse response;
+      RETURN_IF_ERROR(At(one.line, admin_(one.value, response)));
+    }
+    return Put(/*directory=*/true);
+  }
+
+  bool changes_access() const {
+    return !mappings_.empty() || absl::c_any_of(integrations_, [](const Integration& one) {
+      return one.value.entry() == s3::config::kLdap;
+    });
+  }
 
  private:
   using Integration = AtLine<v1::admin::PutIntegrationRequest>;
   using Mapping = AtLine<v1::admin::AttachLdapPoliciesRequest>;
 
-  absl::Status PlanIntegration(const Integration& wanted);
-  absl::Status PlanMapping(const Mapping& wanted);
-  absl::StatusOr<bool> HasTarget(int line, const std::string& entry);
-  absl::Status CheckTargets(const AtLine<std::string>& rules);
-  absl::Status Put(bool directory);
+  absl::Status At(int line, const absl::Status& status) const {
+    return FailureAt(document_, line, status);
+  }
+
   // A refusal becomes a problem; other errors are returned.
-  absl::Status NoteRefusal(int line, const absl::Status& status);
-  absl::Status At(int line, const absl::Status& status) const;
+  absl::Status NoteRefusal(int line, const absl::Status& status) {
+    if (!absl::IsInvalidArgument(status) && !absl::IsFailedPrecondition(status) &&
+        !absl::IsNotFound(status)) {
+      return At(line, status);
+    }
+    problems_.Add(line, status.message());
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanIntegration(const Integration& wanted) {
+    api::PutIntegrationRequest request = wanted.value;
+    if (const auto unset = document_.unset_secrets.find({"integration", request.entry()});
+        unset != document_.unset_secrets.end()) {
+      api::ListIntegrationsRequest list;
+      list.set_skip_health(true);
+      api::ListIntegrationsResponse stored;
+      RETURN_IF_ERROR(At(wanted.line, admin_(list, stored)));
+      if (!std::ranges::contains(stored.integrations(), request.entry(),
+                                 &api::Integration::entry)) {
+        problems_.Add(wanted.line, "a new integration needs its secret in " + unset->second);
+        return absl::OkStatus();
+      }
+    }
+    request.set_dry_run(true);
+    if (mode_ == Mode::kStart) request.set_skip_test(true);
+    api::PutIntegrationResponse response;
+    const absl::Status status = admin_(request, response);
+    // Only a running Vault can show that its new settings open the stored keys, and only a running
+    // store can deliver a backlog or replace a damaged record.
+    if (mode_ == Mode::kStart && (absl::IsFailedPrecondition(status) || absl::IsDataLoss(status))) {
+      report_.postponed.push_back(request.entry());
+      report_.warnings.push_back(
+          Located(document_.path, wanted.line, absl::StrCat("NOT applied: ", status.message())));
+      return absl::OkStatus();
+    }
+    if (!status.ok()) return NoteRefusal(wanted.line, status);
+    const auto& keys = response.changed_keys();
+    if (keys.empty()) {
+      ++report_.unchanged;
+      return absl::OkStatus();
+    }
+    integrations_.emplace_back(wanted).value.set_skip_test(true);
+    report_.changes.push_back(
+        {"integration", request.entry(), response.created(), {keys.begin(), keys.end()}});
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanMapping(const Mapping& wanted) {
+    api::AttachLdapPoliciesRequest request = wanted.value;
+    request.set_dry_run(true);
+    api::AttachLdapPoliciesResponse response;
+    const absl::Status status = admin_(request, response);
+    if (!status.ok()) return NoteRefusal(wanted.line, status);
+    if (response.attached().empty() && response.detached().empty()) {
+      ++report_.unchanged;
+      return absl::OkStatus();
+    }
+    for (const std::string& name : response.attached()) {
+      if (document_.lines.contains({"policy", name})) continue;
+      api::GetNamedPolicyRequest get;
+      get.set_name(name);
+      api::NamedPolicy policy;
+      RETURN_IF_ERROR(NoteRefusal(wanted.line, admin_(get, policy)));
+    }
+    mappings_.push_back(wanted);
+    const bool is_new =
+        response.detached().empty() && response.attached_size() == response.policies_size();
+    report_.changes.push_back(
+        {request.has_user() ? "ldap_user" : "ldap_group", response.dn(), is_new, {}});
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckTargets(const AtLine<std::string>& rules) {
+    ASSIGN_OR_RETURN(const v1::Notifications parsed, s3::ParseNotifications(rules.value));
+    for (const v1::Subscription& rule : parsed.subscriptions()) {
+      const std::string entry = s3::EntryOfEventTarget(rule.target());
+      if (document_.lines.contains({"integration", entry}) ||
+          document_.lines.contains({"webhook", rule.target()}))
+        continue;
+      if (!targets_.has_value())
+        RETURN_IF_ERROR(At(rules.line, admin_(api::ListWebhooksRequest(), targets_.emplace())));
+      const auto entry_of = [](const api::Webhook& one) {
+        return s3::EntryOfEventTarget(one.name());
+      };
+      if (!std::ranges::contains(targets_->webhooks(), entry, entry_of))
+        problems_.Add(rules.line,
+                      absl::StrCat("events: neither the file nor the store has ", entry));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Put(bool directory) {
+    for (const Integration& one : integrations_) {
+      if ((one.value.entry() == s3::config::kLdap) != directory) continue;
+      api::PutIntegrationResponse response;
+      RETURN_IF_ERROR(At(one.line, admin_(one.value, response)));
+    }
+    return absl::OkStatus();
+  }
 
   const Document& document_;
   const AdminCall& admin_;
   Problems& problems_;
   const Mode mode_;
+  Report& report_;
   std::vector<Integration> integrations_;  // that change
   std::vector<Mapping> mappings_;          // that change
   std::optional<v1::admin::ListWebhooksResponse> targets_;
-  Report report_;
 };
-
-absl::Status IntegrationPlan::At(int line, const absl::Status& status) const {
-  if (status.ok()) return status;
-  // INVALID_ARGUMENT would promise that nothing was changed.
-  return {absl::IsInvalidArgument(status) ? absl::StatusCode::kFailedPrecondition : status.code(),
-          Located(document_.path, line, status.message())};
-}
-
-absl::Status IntegrationPlan::NoteRefusal(int line, const absl::Status& status) {
-  if (!absl::IsInvalidArgument(status) && !absl::IsFailedPrecondition(status) &&
-      !absl::IsNotFound(status)) {
-    return At(line, status);
-  }
-  problems_.Add(line, status.message());
-  return absl::OkStatus();
-}
-
-absl::Status IntegrationPlan::Plan() {
-  for (const Integration& one : document_.integrations) RETURN_IF_ERROR(PlanIntegration(one));
-  for (const Mapping& one : document_.ldap_mappings) RETURN_IF_ERROR(PlanMapping(one));
-  for (const WantedBucket& bucket : document_.buckets) {
-    if (bucket.events.has_value()) RETURN_IF_ERROR(CheckTargets(*bucket.events));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status IntegrationPlan::PlanIntegration(const Integration& wanted) {
-  api::PutIntegrationRequest request = wanted.value;
-  if (const auto unset = document_.unset_secrets.find({"integration", request.entry()});
-      unset != document_.unset_secrets.end()) {
-    api::ListIntegrationsRequest list;
-    list.set_skip_health(true);
-    api::ListIntegrationsResponse stored;
-    RETURN_IF_ERROR(At(wanted.line, admin_(list, stored)));
-    if (!std::ranges::contains(stored.integrations(), request.entry(), &api::Integration::entry)) {
-      ASSIGN_OR_RETURN(const bool is_webhook, HasTarget(wanted.line, request.entry()));
-      if (!is_webhook)
-        problems_.Add(wanted.line, "a new integration needs its secret in " + unset->second);
-      ++report_.unchanged;
-      return absl::OkStatus();
-    }
-  }
-  request.set_dry_run(true);
-  if (mode_ == Mode::kStart) request.set_skip_test(true);
-  api::PutIntegrationResponse response;
-  const absl::Status status = admin_(request, response);
-  // Only a running Vault can show that its new settings open the stored keys, and only a running
-  // store can deliver a backlog or replace a damaged record.
-  if (mode_ == Mode::kStart && (absl::IsFailedPrecondition(status) || absl::IsDataLoss(status))) {
-    report_.postponed.push_back(request.entry());
-    report_.warnings.push_back(
-        Located(document_.path, wanted.line, absl::StrCat("NOT applied: ", status.message())));
-    return absl::OkStatus();
-  }
-  if (!status.ok()) return NoteRefusal(wanted.line, status);
-  const auto& keys = response.changed_keys();
-  if (keys.empty()) {
-    ++report_.unchanged;
-    return absl::OkStatus();
-  }
-  integrations_.emplace_back(wanted).value.set_skip_test(true);
-  report_.changes.push_back(
-      {"integration", request.entry(), response.created(), {keys.begin(), keys.end()}});
-  return absl::OkStatus();
-}
-
-absl::Status IntegrationPlan::PlanMapping(const Mapping& wanted) {
-  api::AttachLdapPoliciesRequest request = wanted.value;
-  request.set_dry_run(true);
-  api::AttachLdapPoliciesResponse response;
-  const absl::Status status = admin_(request, response);
-  if (!status.ok()) return NoteRefusal(wanted.line, status);
-  if (response.attached().empty() && response.detached().empty()) {
-    ++report_.unchanged;
-    return absl::OkStatus();
-  }
-  for (const std::string& name : response.attached()) {
-    if (document_.lines.contains({"policy", name})) continue;
-    api::GetNamedPolicyRequest get;
-    get.set_name(name);
-    api::NamedPolicy policy;
-    RETURN_IF_ERROR(NoteRefusal(wanted.line, admin_(get, policy)));
-  }
-  mappings_.push_back(wanted);
-  const bool is_new =
-      response.detached().empty() && response.attached_size() == response.policies_size();
-  report_.changes.push_back(
-      {request.has_user() ? "ldap_user" : "ldap_group", response.dn(), is_new, {}});
-  return absl::OkStatus();
-}
-
-absl::StatusOr<bool> IntegrationPlan::HasTarget(int line, const std::string& entry) {
-  if (!targets_.has_value())
-    RETURN_IF_ERROR(At(line, admin_(api::ListWebhooksRequest(), targets_.emplace())));
-  return absl::c_any_of(targets_->webhooks(), [&entry](const api::Webhook& one) {
-    return s3::EntryOfEventTarget(one.name()) == entry;
-  });
-}
-
-absl::Status IntegrationPlan::CheckTargets(const AtLine<std::string>& rules) {
-  ASSIGN_OR_RETURN(const v1::Notifications parsed, s3::ParseNotifications(rules.value));
-  for (const v1::Subscription& rule : parsed.subscriptions()) {
-    const std::string entry = s3::EntryOfEventTarget(rule.target());
-    if (document_.lines.contains({"integration", entry})) continue;
-    ASSIGN_OR_RETURN(const bool exists, HasTarget(rules.line, entry));
-    if (!exists)
-      problems_.Add(rules.line, absl::StrCat("events: neither the file nor the store has ", entry));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status IntegrationPlan::Put(bool directory) {
-  for (const Integration& one : integrations_) {
-    if ((one.value.entry() == s3::config::kLdap) != directory) continue;
-    api::PutIntegrationResponse response;
-    RETURN_IF_ERROR(At(one.line, admin_(one.value, response)));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status IntegrationPlan::RunDirectory() {
-  for (const Mapping& one : mappings_) {
-    api::AttachLdapPoliciesResponse response;
-    RETURN_IF_ERROR(At(one.line, admin_(one.value, response)));
-  }
-  return Put(/*directory=*/true);
-}
-
-bool IntegrationPlan::changes_access() const {
-  return !mappings_.empty() || absl::c_any_of(integrations_, [](const Integration& one) {
-    return one.value.entry() == s3::config::kLdap;
-  });
-}
 
 constexpr absl::Duration kMethodTimeout = absl::Seconds(30);
 
@@ -218,6 +199,7 @@ class Applier {
 
   absl::StatusOr<Report> Run() {
     RETURN_IF_ERROR(integrations_.Plan());
+    RETURN_IF_ERROR(sections_.Plan(problems_));
     for (const WantedBucket& bucket : document_.buckets) {
       absl::StatusOr<BucketPlan> plan = PlanBucket(bucket, api_, admin_, problems_);
       RETURN_IF_ERROR(At(bucket.line, absl::StrCat("bucket '", bucket.name, "'"), plan.status()));
@@ -227,26 +209,27 @@ class Applier {
     }
     ASSIGN_OR_RETURN(api::ImportIdentitiesResponse imported, Import(/*dry_run=*/true));
     RETURN_IF_ERROR(problems_.ToStatus());
-    Report& report = integrations_.report();
-    RETURN_IF_ERROR(ApplyProtections(document_, /*of_buckets=*/false, admin_, mode_, report));
+    RETURN_IF_ERROR(ApplyProtections(document_, /*of_buckets=*/false, admin_, mode_, report_));
     // INVALID_ARGUMENT would promise that nothing was changed.
     const bool has_written =
-        mode_ != Mode::kDryRun && std::ranges::any_of(report.changes, [](const auto& one) {
+        mode_ != Mode::kDryRun && std::ranges::any_of(report_.changes, [](const auto& one) {
           return one.kind == "protection" || one.kind == "settings";
         });
-    if (const absl::Status status = ApplyClasses(document_, admin_, mode_, report); !status.ok())
+    if (const absl::Status status = ApplyClasses(document_, admin_, mode_, report_); !status.ok())
       return has_written ? absl::FailedPreconditionError(status.message()) : status;
     if (mode_ != Mode::kDryRun) RETURN_IF_ERROR(integrations_.RunServices());
     RETURN_IF_ERROR(CreateKmsKeys());
     if (mode_ == Mode::kDryRun) {
-      RETURN_IF_ERROR(ApplyProtections(document_, /*of_buckets=*/true, admin_, mode_, report));
+      RETURN_IF_ERROR(ApplyProtections(document_, /*of_buckets=*/true, admin_, mode_, report_));
       return MakeReport(imported);
     }
+    RETURN_IF_ERROR(sections_.Run(/*webhooks=*/true));
     // Buckets have their protections before a new key works, and owners must exist. A policy opens
     // nothing before the users have lost the rights that the file takes from them.
     defers_opening_ = imported.updated_size() > 0 || integrations_.changes_access();
     RETURN_IF_ERROR(RunSteps(Phase::kRestrict));
-    if (const auto status = ApplyProtections(document_, /*of_buckets=*/true, admin_, mode_, report);
+    if (const auto status =
+            ApplyProtections(document_, /*of_buckets=*/true, admin_, mode_, report_);
         !status.ok())
       return absl::FailedPreconditionError(status.message());
     if (imported.created_size() + imported.updated_size() > 0 || defers_opening_) {
@@ -261,15 +244,13 @@ class Applier {
     }
     RETURN_IF_ERROR(RunSteps(Phase::kHandOver));
     RETURN_IF_ERROR(RunSteps(Phase::kOpen));
+    RETURN_IF_ERROR(sections_.Run(/*webhooks=*/false));
     return MakeReport(imported);
   }
 
  private:
   absl::Status At(int line, absl::string_view subject, const absl::Status& status) const {
-    if (status.ok()) return status;
-    // INVALID_ARGUMENT would promise that nothing was changed.
-    return {absl::IsInvalidArgument(status) ? absl::StatusCode::kFailedPrecondition : status.code(),
-            Located(document_.path, line, absl::StrCat(subject, ": ", status.message()))};
+    return FailureAt(document_, line, status, subject);
   }
 
   absl::Status CreateKmsKeys() {
@@ -277,13 +258,12 @@ class Applier {
     // Without a master key there is no list, and the creation says why.
     if (!document_.kms_keys.empty()) admin_(api::ListKmsKeysRequest(), stored).IgnoreError();
     for (const auto& [name, line] : document_.kms_keys) {
-      Report& report = integrations_.report();
       if (std::ranges::contains(stored.keys(), name, &api::ListKmsKeysResponse::Key::name)) {
-        ++report.unchanged;
+        ++report_.unchanged;
         continue;
       }
       if (mode_ == Mode::kStart) {
-        report.warnings.push_back(
+        report_.warnings.push_back(
             Located(document_.path, line, "NOT applied: only 'ballast apply' creates KMS keys"));
         return absl::OkStatus();
       }
@@ -291,7 +271,7 @@ class Applier {
       request.set_name(name);
       api::CreateKmsKeyResponse response;
       if (mode_ == Mode::kApply) RETURN_IF_ERROR(At(line, "kms_keys", admin_(request, response)));
-      report.changes.push_back({"kms_key", name, true});
+      report_.changes.push_back({"kms_key", name, true});
     }
     return absl::OkStatus();
   }
@@ -356,10 +336,8 @@ class Applier {
     api::ImportIdentitiesResponse response;
     int first_line = 0;
     for (const auto& [entry, line] : document_.lines) {
-      if (entry.first == "bucket" || entry.first == "integration" || entry.first == "DN" ||
-          entry.first == "disk" || entry.first == "class") {
-        continue;
-      }
+      const std::string& kind = entry.first;
+      if (kind != "policy" && kind != "group" && kind != "user" && kind != "key") continue;
       if (first_line == 0 || line < first_line) first_line = line;
     }
     if (first_line == 0) return response;
@@ -407,7 +385,7 @@ class Applier {
   }
 
   Report MakeReport(const api::ImportIdentitiesResponse& imported) const {
-    Report report = integrations_.report();
+    Report report = report_;
     report.warnings.insert(report.warnings.end(), document_.warnings.begin(),
                            document_.warnings.end());
     report.unchanged += imported.unchanged();
@@ -436,7 +414,9 @@ class Applier {
   const AdminCall& admin_;
   const Mode mode_;
   Problems problems_;
-  IntegrationPlan integrations_{document_, admin_, problems_, mode_};
+  Report report_;
+  IntegrationPlan integrations_{document_, admin_, problems_, mode_, report_};
+  SectionPlan sections_{document_, api_, admin_, mode_, report_};
   bool defers_opening_ = false;
   std::vector<BucketPlan> plans_;  // of document_.buckets
 };

@@ -18,11 +18,11 @@ namespace ballast::apply {
 struct Report {
   struct Change {
     // "bucket", "policy", "group", "user", "key", "integration", "ldap_user", "ldap_group", "disk", "class",
-    // "protection", "settings" or "kms_key"
+    // "protection", "settings", "kms_key", or that of a Section
     std::string kind;
     std::string name;
     bool created = false;               // otherwise updated
-    std::vector<std::string> settings;  // of a bucket or integration: those that are written
+    std::vector<std::string> settings;  // those that are written; not of an identity
   };
   std::vector<Change> changes;
   size_t unchanged = 0;
@@ -43,8 +43,9 @@ std::string Summary(const Report& report);
 absl::StatusOr<Report> Apply(const Document& document, BucketApi& api, const AdminCall& admin,
                              bool dry_run);
 
-// The same at the start of `node`, without what would undo a revocation (repeated_start.h). It needs no S3 endpoint, but a `client` that can store access keys: its
-// cluster is up, and this process has the sealing key. Of `endpoint` it uses the master keys.
+// The same at the start of `node`, without what would undo a revocation (bucket_plan.h). It needs no S3 endpoint, but
+// a `client` that can store access keys: its cluster is up, and this process has the sealing key. Of `endpoint` it
+// uses the master keys.
 absl::StatusOr<Report> Provision(const Document& document, client::Client& client,
                                  const s3::EndpointOptions& endpoint, const std::string& node);
 

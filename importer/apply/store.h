@@ -29,6 +29,17 @@ class BucketApi {
                                            const std::string& subresource,
                                            const std::string& body) = 0;
 
+  // The document of a setting; empty if there is none, or no such bucket.
+  absl::StatusOr<std::string> Read(const std::string& bucket, const std::string& subresource) {
+    absl::StatusOr<std::string> text = Send("GET", bucket, subresource, "");
+    return absl::IsNotFound(text.status()) ? "" : text;
+  }
+  // An empty document removes the setting.
+  absl::Status Write(const std::string& bucket, const std::string& subresource,
+                     const std::string& document) {
+    return Send(document.empty() ? "DELETE" : "PUT", bucket, subresource, document).status();
+  }
+
   // Finds out, as far as that changes nothing, whether default encryption can be enabled.
   virtual absl::Status CheckEncryption() { return absl::OkStatus(); }
 };

@@ -9,6 +9,7 @@ import zipfile
 import master_key
 from conda_tools import OFFLINE, find
 from manual_blocks import marked
+from mock_destination import MockDestination
 from store_case import BALLASTD, StoreCase
 
 SECRETS = {"DATABASE_SECRET": "the-database-secret", "HOOK": "http://127.0.0.1:9/the-hidden-path"}
@@ -31,6 +32,14 @@ buckets:
     events: [{target: "notify_webhook:hook", events: [put], suffix: .pdf}]
     website: {index: index.html, redirects: [{prefix: old/, new_prefix: "", status: 302}]}
   - {name: trial, fork_of: backups}
+"""
+SERVICES = """
+buckets: [{name: site, versioning: true, events: [{target: "notify_webhook:hook", events: [put]}]}]
+destinations: [{name: far, url: "URL", access_key_id: key, secret_access_key: the-far-secret}]
+replication:
+  - {bucket: site, destination: far, remote_bucket: copy, rules: [{id: tagged, prefix: a/, tags: [k=v]}]}
+openid: [{name: sso, config_url: "URL/sso", client_id: app, client_secret: the-client-secret}]
+config: [{entry: api, cors_allow_origin: "https://app.example.com"}]
 """
 
 
@@ -98,16 +107,31 @@ class ExportTest(StoreCase):
             self.assertEqual(client.list_objects_v2(Bucket="backups")["KeyCount"], 0)
         self.apply(wanted, "--check")
 
-    def test_a_webhook_of_the_command_is_exported(self):
+    def test_webhooks_replication_and_providers_are_exported(self):
+        destination = MockDestination()
+        self.addCleanup(destination.close)
         self.start_store("old")
-        self.ballast("webhook", "add", "hook", SECRETS["HOOK"])
-        self.apply('buckets: [{name: site, events: [{target: "notify_webhook:hook", events: [put]}]}]')
-        exported = self.call("sh", "-c", "ballast export 2>/dev/null")
+        (self.scratch / "token").write_text("the-hook-secret")
+        self.ballast("webhook", "add", "hook", destination.url + "/the-hidden-path", "--token-file", "token",
+                     "--format", "aws")
+        self.apply(SERVICES.replace("URL", destination.url))
+        self.ballast("snapshot", "create", "site", "before")
+        note, exported = self.call("sh", "-c", "ballast export 2>/dev/null").split("\n", 1)
+        self.assertEqual(note, "# Not in this file: the snapshot site/before")
+        self.assertEqual(re.findall(r"the-\w+-(?:secret|path)", exported), [])
         self.apply(exported, "--check")
+        self.ballast("openid", "remove", "sso")
+        self.ballast("replicate", "remove", "site")
+        self.assertEqual(re.findall(r"would create (\w+)", self.apply(exported, "--check", status=3)),
+                         ["replication", "openid"])
         self.stop()
+
         self.start_store("new")
-        wanted = re.sub(r"endpoint_env: \w+", "endpoint_env: HOOK, skip_test: true", exported)
-        self.apply(wanted, **SECRETS)
+        secrets = dict.fromkeys(re.findall(r"_env: (\w+)", exported), destination.url)
+        refusal = self.apply(exported, status=1)
+        self.assertEqual([name for name in secrets if name not in refusal], [])
+        self.apply(exported, **secrets)
+        self.assertEqual(self.ballast("export"), exported)
         self.assertEqual(self.query("webhook", "list")["webhooks"][0]["buckets"], ["site"])
 
     def test_a_restart_keeps_a_protection_that_was_raised_by_hand(self):

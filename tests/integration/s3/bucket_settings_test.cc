@@ -18,9 +18,11 @@
 #include "catalog/documents/interim_policy.h"
 #include "catalog/documents/setting_plan.h"
 #include "catalog/documents/setting_table.h"
+#include "importer/apply/export.h"
 #include "importer/apply/provision.h"
 #include "importer/s3/store_import.h"
 #include "replication/transfer/local_store.h"
+#include "s3/integrations/ldap/person.h"
 #include "tests/integration/s3/store_harness.h"
 
 namespace ballast::harness {
@@ -563,6 +565,81 @@ TEST_F(ApplySettingsTest, ReplacesTheOwnerBeforeItRemovesADeny) {
   EXPECT_EQ(Apply("buckets: [{name: NAME, anonymous: none, owner: ballast}]").status(),
             absl::OkStatus());
   EXPECT_TRUE(store_.Root().Get(secret_).ok());
+}
+
+// What is not a bucket's or a user's, set with the admin methods.
+void AddServices(TestStore& store, TestStore& copy) {
+  for (const char* bucket : {"/files", "/logs"}) store.Root().Put(bucket).Must();
+  const Json calls = Json::parse(absl::StrReplaceAll(
+      R"([
+    ["AddWebhook", {"name": "hook", "url": "URL/the-secret", "token": "the-secret", "format": "aws"}],
+    ["CreatePool", {"pool": "caches", "points_per_weight": 64}],
+    ["AddPoolServers", {"pool": "caches", "servers": ["a", "b"], "weight": 0.5}],
+    ["DrainPoolServers", {"pool": "caches", "servers": ["b"]}],
+    ["AddDestination", {"name": "far", "settings": {"url": "URL", "access_key_id": "of-copies",
+        "secret_access_key": "the-secret", "allow_plaintext": true, "check_requests": 77}}],
+    ["AddReplication", {"bucket": "files", "destination": "far", "remote_bucket": "first",
+        "prefixes": ["a/", "b/"], "permanent_deletes": true}],
+    ["AddReplication", {"bucket": "files", "destination": "far", "remote_bucket": "second"}],
+    ["AddReplication", {"all": true, "destination": "far", "only_new": true}],
+    ["RemoveReplication", {"bucket": "logs"}],
+    ["PutOpenIdProvider", {"name": "sso", "config_url": "URL/sso", "client_id": "app",
+        "client_secret": "the-secret", "role_policies": ["readonly"],
+        "conditions": [{"claim": "sub", "patterns": ["a,b", "c*"]}]}],
+    ["ChangeConfig", {"set_lines": "api cors_allow_origin=https://app.example.com"}],
+    ["ImportIdentities", {"identities": {
+        "users": [{"name": "PERSON", "ldap": {"dn": "uid=ann,dc=test", "groups": ["cn=a,dc=test"]}}],
+        "keys": [{"id": "of-ann", "user": "PERSON", "secret": "the-secret"}]}}]])",
+      {{"URL", copy.url()}, {"PERSON", s3::ldap::AccountOf("uid=ann,dc=test")}}));
+  for (const Json& call : calls) store.Admin(call[0].get<std::string>(), call[1]);
+}
+
+TEST(ExportTest, AnEmptyStoreGetsTheSameServices) {
+  const TestStoreOptions of_copy{.root_key_id = "of-copies", .root_secret = "the-secret"};
+  TestStore first;
+  TestStore first_copy(of_copy);
+  TestStore second;
+  TestStore second_copy(of_copy);
+  const auto exported = [](TestStore& store) {
+    const auto buckets = apply::MakeLocalBuckets(store.client(), "");
+    return apply::YamlOf(apply::Export(*buckets, AdminOf(store)).value());
+  };
+  const auto changes = [&second](const std::string& text, bool dry_run) -> std::string {
+    const std::string path = second.TempPath(UniqueName("file"));
+    std::ofstream(path) << text;
+    const auto buckets = apply::MakeLocalBuckets(second.client(), "");
+    const auto report =
+        apply::Apply(*apply::ReadDocument(path).value(), *buckets, AdminOf(second), dry_run);
+    if (!report.ok()) return report.status().ToString();
+    std::string kinds;
+    for (const auto& change : report->changes) kinds += change.kind + " ";
+    return kinds;
+  };
+  AddServices(first, first_copy);
+  const std::string file =
+      absl::StrReplaceAll(exported(first), {{first_copy.url(), second_copy.url()}});
+  EXPECT_FALSE(file.contains("the-secret"));
+  EXPECT_THAT(changes(file, false), HasSubstr("set SECRET_DESTINATION_FAR_SECRET_ACCESS_KEY"));
+
+  const std::string with_secrets = absl::StrReplaceAll(
+      file, {{"_env: SECRET_WEBHOOK_HOOK_URL", absl::StrCat(": \"", second_copy.url(), "\"")},
+             {"_env: SECRET_WEBHOOK_HOOK_TOKEN", ": the-secret"},
+             {"_env: SECRET_DESTINATION_FAR_SECRET_ACCESS_KEY", ": the-secret"},
+             {"_env: SECRET_OPENID_SSO_CLIENT_SECRET", ": the-secret"},
+             {"_env: SECRET_OF_ANN", ": the-secret"}});
+  EXPECT_THAT(
+      changes(with_secrets, false),
+      HasSubstr("webhook pool destination replication replication replicate_all openid config"));
+  EXPECT_EQ(exported(second), file);
+  EXPECT_EQ(changes(with_secrets, false), "");
+
+  second.Admin("AddPoolServers", {{"pool", "caches"}, {"servers", Json::array({"c"})}});
+  second.Admin("AddReplication",
+               {{"bucket", "files"}, {"destination", "far"}, {"remote_bucket", "first"}});
+  second.Admin("AddReplication", {{"bucket", "logs"}, {"destination", "far"}});
+  for (const bool dry_run : {true, false})
+    EXPECT_EQ(changes(file, dry_run), "pool replication replicate_all ");
+  EXPECT_EQ(exported(second), file);
 }
 
 TEST(InterimPolicyTest, AnIntersectionHasEveryDenyAndNoNewAllow) {

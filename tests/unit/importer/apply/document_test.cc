@@ -233,6 +233,18 @@ TEST_F(DocumentTest, ALifecycleRuleKeepsAllItsConditions) {
   EXPECT_EQ(rules[0].noncurrent_kept, 4u);
 }
 
+TEST_F(DocumentTest, AnEntryOfASectionHasOnlyItsOwnFields) {
+  const Document document = Read("pools: [{name: caches, servers: [{draining: yes, id: a}]}]");
+  ASSERT_EQ(document.entries.size(), 1u);
+  EXPECT_EQ(document.entries[0].value.fields.dump(),
+            R"({"name":"caches","servers":[{"id":"a","weight":1.0,"draining":true}]})");
+  EXPECT_THAT(ErrorOf("pools: [{name: a, points_per_weight: 0.5}]"),
+              HasSubstr("must be a whole number"));
+  EXPECT_THAT(ErrorOf("webhooks: [{name: a, tokn: b}]"), HasSubstr("did you mean 'token'"));
+  EXPECT_THAT(ErrorOf("webhooks: [{name: a}, {name: a}]"), HasSubstr("is already in line 1"));
+  EXPECT_THAT(ErrorOf("replication: [{bucket: a}]"), HasSubstr("'destination' is required"));
+}
+
 TEST_F(DocumentTest, NamesAreAListOrOneTextWithCommas) {
   const Document document = Read("users: [{name: u, groups: 'a, b', policies: []}]");
   ASSERT_EQ(document.identities.users_size(), 1);
