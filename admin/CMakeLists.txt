@@ -3,8 +3,8 @@
 
 ballast_library(admin_logic
   SOURCES
-    command_json.cc contract.cc message_json.cc rate_limits.cc request_checks.cc views.cc
-    console/login_table.cc console/object_headers.cc console/roles.cc console/zip_writer.cc
+    command_json.cc contract.cc message_json.cc rate_limits.cc request_checks.cc views.cc zip_writer.cc
+    console/login_table.cc console/object_headers.cc console/roles.cc
     methods/ldap/entries.cc
     minio/encrypted_body.cc minio/iam_archive.cc minio/json_fields.cc minio/metrics_names.cc
     reports/cluster_reports.cc reports/event_report.cc reports/replication_report.cc

@@ -30,6 +30,14 @@ absl::string_view StatusActionOf(const Method& method) {
   return method.name() == "PutUserGroup" ? "admin:EnableGroup" : "";
 }
 
+// Whether the method serves the principal's own keys or buckets without a policy.
+bool ReachesOwn(const api::Access& needed, const s3::iam::Principal& principal) {
+  if (needed.own_keys()) return principal.manages_keys && !principal.narrowed();
+  const auto least =
+      principal.narrowed() ? api::Access::OWNERS_ANY : api::Access::OWNERS_UNRESTRICTED;
+  return !principal.anonymous() && needed.owners() >= least;
+}
+
 std::string NeededKeyText(const Method& method) {
   return method.name() +
          (method.access().key() == api::Access::KEY_READ_ONLY
@@ -113,9 +121,8 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
                                                     "; use credentials with role administrator"));
   }
   const std::string text = NeededKeyText(method);
-  const bool exports =
-      grant.action == "admin:ExportBucketMetadata";  // MinIO's route, which only reads
-  if (grant.principal == nullptr || (needed.action().empty() && !exports))
+  const bool by_route = !grant.action.empty() && grant.action == needed.minio_action();
+  if (grant.principal == nullptr || (needed.action().empty() && !by_route))
     return absl::PermissionDeniedError(text);
   // S3's handler authorizes such a method.
   if (needed.action().starts_with("s3:") && !grant.principal->read_only) return Reach::kUsers;
@@ -132,13 +139,7 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
   if (grant.action.empty() &&
       s3::iam::EvaluateAdmin(principal, StatusActionOf(method), grant.context).allowed)
     return Reach::kUsers;
-  if (needed.own_keys() && principal.manages_keys && !principal.narrowed() && !decision.forbidden())
-    return Reach::kOwnKeys;
-  if (method.name() == "ReportUsage" && !principal.anonymous() && !decision.forbidden())
-    return Reach::kOwnKeys;
-  const bool of_undo = action == "admin:Undelete" || action == "admin:ListDeleted";
-  if (of_undo && !principal.anonymous() && !principal.narrowed() && !decision.forbidden())
-    return Reach::kOwnKeys;
+  if (ReachesOwn(needed, principal) && !decision.forbidden()) return Reach::kOwnKeys;
   return KeyDenied(method, principal, action, decision);
 }
 

@@ -10,13 +10,14 @@
 #include "absl/strings/str_cat.h"
 #include "admin/console/object_headers.h"
 #include "admin/console/routes.h"
-#include "admin/console/zip_writer.h"
+#include "admin/zip_writer.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/protocol/target.h"
-#include "catalog/protocol/uri_coding.h"
 #include "catalog/protocol/xml.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "replication/transfer/listing_page.h"
+#include "replication/transfer/remote_store.h"
 #include "s3/error_response.h"
 
 namespace ballast::s3::console {
@@ -67,7 +68,7 @@ struct Archives::Archive {
 class Archives::Download {
  public:
   Download(Archives& all, Archive& archive, const Login& login, const Request& request,
-           ZipWriter& zip)
+           admin::ZipWriter& zip)
       : all_(all), archive_(archive), login_(login), request_(request), zip_(zip) {}
 
   absl::Status Run() {
@@ -80,11 +81,11 @@ class Archives::Download {
   }
 
  private:
-  absl::Status Get(const std::string& target, const std::string& subject, BodySink& sink) {
+  absl::Status Get(const importer::StoreRequest& get, const std::string& subject, BodySink& sink) {
     // Policies can depend on these headers. Others, such as Range, would change the content.
     const HeaderField headers[] = {{"authorization", "console"},
                                    {"user-agent", request_.Get("user-agent")}};
-    const std::string path = absl::StrCat("/", UriEncode(archive_.bucket, Slash::kEncoded), target);
+    const std::string path = importer::TargetOf(get);
     Request inner = request_;
     inner.target = path;
     inner.headers = headers;
@@ -99,7 +100,10 @@ class Archives::Download {
   }
 
   absl::Status AddAll(const std::string& prefix) {
-    std::string from;
+    const importer::StoreRequest list{
+        .bucket = archive_.bucket,
+        .query = {{"list-type", "2"}, {"encoding-type", "url"}, {"prefix", prefix}}};
+    importer::ListingPage page;
     do {
       std::string text;
       const auto keep = [&text](absl::string_view piece) {
@@ -107,20 +111,11 @@ class Archives::Download {
         return absl::OkStatus();
       };
       BodySink sink(keep);
-      RETURN_IF_ERROR(Get(
-          absl::StrCat("?list-type=2&encoding-type=url&prefix=", UriEncode(prefix, Slash::kEncoded),
-                       from.empty() ? "" : "&continuation-token=", from),
-          prefix, sink));
-      pugi::xml_document document;
-      document.load_string(text.c_str());
-      const pugi::xml_node page = document.child("ListBucketResult");
-      if (page.empty()) return absl::InternalError("a listing is invalid");
-      for (const pugi::xml_node entry : page.children("Contents")) {
-        ASSIGN_OR_RETURN(const std::string key, UriDecode(TextOf(entry, "Key"), Plus::kIsPlus));
-        RETURN_IF_ERROR(Add(key));
-      }
-      from = UriEncode(TextOf(page, "NextContinuationToken"), Slash::kEncoded);
-    } while (!from.empty());
+      RETURN_IF_ERROR(Get(list.With("GET", page.next), prefix, sink));
+      ASSIGN_OR_RETURN(
+          page, importer::ParseListingPage(text, /*versions=*/false, /*merge_by_time=*/false));
+      for (const importer::ListedEntry& entry : page.entries) RETURN_IF_ERROR(Add(entry.key));
+    } while (!page.next.empty());
     return absl::OkStatus();
   }
 
@@ -139,7 +134,7 @@ class Archives::Download {
     };
     BodySink sink(write);
     response = &sink.response;
-    RETURN_IF_ERROR(Get("/" + UriEncode(key, Slash::kKept), key, sink));
+    RETURN_IF_ERROR(Get({.bucket = archive_.bucket, .key = key}, key, sink));
     if (!begun && name.empty()) return absl::OkStatus();
     RETURN_IF_ERROR(write(""));
     const uint64_t before = zip_.index_bytes();
@@ -154,7 +149,7 @@ class Archives::Download {
   Archive& archive_;
   const Login& login_;
   const Request& request_;
-  ZipWriter& zip_;
+  admin::ZipWriter& zip_;
 };
 
 absl::Status Archives::Handle(const Login& login, const Request& request, Response& response) {
@@ -205,7 +200,7 @@ absl::Status Archives::Handle(const Login& login, const Request& request, Respon
     }
     return response.Write({head, data});
   };
-  ZipWriter zip(output);
+  admin::ZipWriter zip(output);
   absl::Status status = Download(*this, *archive, login, request, zip).Run();
   if (status.ok()) status = response.End();
   const absl::MutexLock lock(&mu_);

@@ -23,6 +23,7 @@
 #include "admin/message_json.h"
 #include "admin/methods/ldap/entries.h"
 #include "admin/minio/json_fields.h"
+#include "admin/zip_writer.h"
 #include "catalog/policy/grants.h"
 #include "catalog/policy/policy.h"
 #include "common/base/json_syntax.h"
@@ -602,8 +603,10 @@ absl::Status ArchiveTooLarge(size_t bytes_max) {
 }
 
 // Null if it fails. The result has a reference of its own to `source`.
-Zip OpenZip(const ZipSource& source, int flags) {
-  Zip zip(source == nullptr ? nullptr : zip_open_from_source(source.get(), flags, nullptr),
+Zip OpenZip(const ZipSource& source) {
+  Zip zip(source == nullptr
+              ? nullptr
+              : zip_open_from_source(source.get(), ZIP_RDONLY | ZIP_CHECKCONS, nullptr),
           zip_discard);
   if (zip != nullptr) zip_source_keep(source.get());
   return zip;
@@ -626,13 +629,15 @@ absl::StatusOr<std::string> ReadZipEntry(zip_t* zip, zip_int64_t index, size_t b
   }
 }
 
-absl::StatusOr<ArchiveFiles> UnzipWithin(absl::string_view zip, absl::string_view prefix,
-                                         absl::string_view suffix, int64_t entries_max,
-                                         size_t bytes_max) {
+}  // namespace
+
+absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view prefix,
+                                        absl::string_view suffix, int64_t entries_max,
+                                        size_t bytes_max) {
   if (zip.size() > bytes_max) return ArchiveTooLarge(bytes_max);
   const ZipSource source(zip_source_buffer_create(zip.data(), zip.size(), 0, nullptr),
                          zip_source_free);
-  const Zip archive = OpenZip(source, ZIP_RDONLY | ZIP_CHECKCONS);
+  const Zip archive = OpenZip(source);
   if (archive == nullptr) return DamagedArchive("it is not a ZIP file, or it is incomplete");
   const zip_int64_t count = zip_get_num_entries(archive.get(), 0);
   if (count > entries_max) return DamagedArchive("it has too many files");
@@ -652,22 +657,11 @@ absl::StatusOr<ArchiveFiles> UnzipWithin(absl::string_view zip, absl::string_vie
   return files;
 }
 
-absl::StatusOr<ArchiveFiles> UnzipAssets(absl::string_view zip, size_t bytes_max) {
+absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip, size_t bytes_max) {
   ASSIGN_OR_RETURN(ArchiveFiles files,
-                   UnzipWithin(zip, kAssetPrefix, kAssetSuffix, kZipEntriesMax, bytes_max));
+                   UnzipFiles(zip, kAssetPrefix, kAssetSuffix, kZipEntriesMax, bytes_max));
   if (files.empty()) return DamagedArchive("it has no JSON file in iam-assets/");
   return files;
-}
-
-}  // namespace
-
-absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view prefix,
-                                        absl::string_view suffix, int64_t entries_max) {
-  return UnzipWithin(zip, prefix, suffix, entries_max, kArchiveBytesMax);
-}
-
-absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip) {
-  return UnzipAssets(zip, kArchiveBytesMax);
 }
 
 size_t UploadedArchiveBytesMax() {
@@ -676,7 +670,7 @@ size_t UploadedArchiveBytesMax() {
 
 absl::StatusOr<ArchiveFiles> UnzipUploadedArchive(absl::string_view zip) {
   const size_t bytes_max = UploadedArchiveBytesMax();
-  ASSIGN_OR_RETURN(ArchiveFiles files, UnzipAssets(zip, bytes_max));
+  ASSIGN_OR_RETURN(ArchiveFiles files, UnzipArchive(zip, bytes_max));
   // No export comes near this density.
   const size_t values_max = bytes_max / 12;
   size_t values = 0;
@@ -687,46 +681,28 @@ absl::StatusOr<ArchiveFiles> UnzipUploadedArchive(absl::string_view zip) {
   return files;
 }
 
-absl::StatusOr<std::string> ZipArchive(const ExportedArchive& archive) {
+absl::StatusOr<std::string> ZipArchive(const ExportedArchive& archive, absl::Time now) {
   ArchiveFiles entries;
   for (const auto& [name, content] : archive.files)
     entries[absl::StrCat(kAssetPrefix, name, kAssetSuffix)] = content;
   for (const Omission& one : archive.omissions)
     absl::StrAppend(&entries["omitted.txt"], one.kind, " ", one.name, ": ", one.reason, "\n");
-  return ZipFiles(entries);
+  return ZipFiles(entries, now);
 }
 
-absl::StatusOr<std::string> ZipFiles(const ArchiveFiles& entries) {
-  // libzip writes no file without entries. This is its end record alone.
-  if (entries.empty()) return std::string("PK\x05\x06").append(18, '\0');
-  const absl::Status failure = absl::InternalError("the ZIP file cannot be written");
-  const ZipSource target(zip_source_buffer_create(nullptr, 0, 0, nullptr), zip_source_free);
-  Zip zip = OpenZip(target, ZIP_TRUNCATE);
-  if (zip == nullptr) return failure;
+absl::StatusOr<std::string> ZipFiles(const ArchiveFiles& entries, absl::Time now) {
+  std::string bytes;
+  const auto append = [&bytes](absl::string_view head, absl::string_view data) {
+    absl::StrAppend(&bytes, head, data);
+    return absl::OkStatus();
+  };
+  ZipWriter zip(append, /*file_mode=*/0600);  // they hold secrets
   for (const auto& [path, content] : entries) {
-    zip_source_t* const source = zip_source_buffer(zip.get(), content.data(), content.size(), 0);
-    const zip_int64_t index =
-        source == nullptr ? -1 : zip_file_add(zip.get(), path.c_str(), source, 0);
-    if (index < 0) {
-      zip_source_free(source);
-      return failure;
-    }
-    constexpr zip_uint32_t kOwnerOnlyFile = 0100600U << 16;  // they hold secrets
-    if (zip_file_set_external_attributes(zip.get(), index, 0, ZIP_OPSYS_UNIX, kOwnerOnlyFile) != 0)
-      return failure;
+    RETURN_IF_ERROR(zip.Begin(path, now));
+    RETURN_IF_ERROR(zip.Write(content));
+    zip.End();
   }
-  zip_t* const closing = zip.release();
-  if (zip_close(closing) != 0) {
-    zip_discard(closing);
-    return failure;
-  }
-  zip_stat_t facts;
-  if (zip_source_stat(target.get(), &facts) != 0 || zip_source_open(target.get()) != 0)
-    return failure;
-  std::string bytes(facts.size, '\0');
-  const zip_int64_t count = zip_source_read(target.get(), bytes.data(), bytes.size());
-  zip_source_close(target.get());
-  if (std::cmp_not_equal(count, bytes.size())) return failure;
+  RETURN_IF_ERROR(zip.Finish());
   return bytes;
 }
 

@@ -65,17 +65,19 @@ ExportedArchive ArchiveOfIdentities(const api::Identities& identities, absl::str
 
 // Ignores files outside iam-assets/. INVALID_ARGUMENT if the ZIP file is damaged, too large, has a
 // file twice or has none of these files.
-absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip);
+absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip,
+                                          size_t bytes_max = kArchiveBytesMax);
 // For a server, which also refuses an archive that its memory could not parse.
 absl::StatusOr<ArchiveFiles> UnzipUploadedArchive(absl::string_view zip);
 // What that accepts, before and after decompression: kArchiveBytesMax, or less with little memory.
 size_t UploadedArchiveBytesMax();
 // The files of any ZIP file whose names have this prefix and suffix, by the rest of their names.
 absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view prefix,
-                                        absl::string_view suffix, int64_t entries_max);
+                                        absl::string_view suffix, int64_t entries_max,
+                                        size_t bytes_max = kArchiveBytesMax);
 // Adds the omissions, if any, as omitted.txt.
-absl::StatusOr<std::string> ZipArchive(const ExportedArchive& archive);
+absl::StatusOr<std::string> ZipArchive(const ExportedArchive& archive, absl::Time now);
 // `entries` are by their whole names.
-absl::StatusOr<std::string> ZipFiles(const ArchiveFiles& entries);
+absl::StatusOr<std::string> ZipFiles(const ArchiveFiles& entries, absl::Time now);
 
 }  // namespace ballast::admin::minio

@@ -196,7 +196,8 @@ Body DescribeStore(Exchange& exchange) {
 Body ExportArchive(Exchange& exchange) {
   ASSIGN_OR_RETURN(const auto identities,
                    exchange.Call<api::Identities>(api::ExportIdentitiesRequest()));
-  return ZipArchive(ArchiveOfIdentities(identities, exchange.RootUser(), RealClock().WallNow()));
+  const absl::Time now = RealClock().WallNow();
+  return ZipArchive(ArchiveOfIdentities(identities, exchange.RootUser(), now), now);
 }
 
 Body ExportBuckets(Exchange& exchange) {
@@ -227,7 +228,7 @@ Body ExportBuckets(Exchange& exchange) {
         files[absl::StrCat(bucket.name(), "/", file)] = stored.document();
     }
   }
-  return ZipFiles(files);
+  return ZipFiles(files, RealClock().WallNow());
 }
 
 Body ImportArchive(Exchange& exchange) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/minio/iam_archive.h"
 
+#include <zip.h>
+
 #include <string>
 #include <utility>
 #include <vector>
@@ -174,7 +176,7 @@ TEST(IamArchiveTest, AnExportOmitsWhatMinioWouldWidenAndWhatDependsOnIt) {
 
 TEST(IamArchiveTest, ADamagedZipFileNeverYieldsOtherContent) {
   const ArchiveFiles files = {{"users", kAlice}};
-  const std::string zip = *ZipArchive({files, {}});
+  const std::string zip = *ZipArchive({files, {}}, absl::UnixEpoch());
   EXPECT_EQ(*UnzipArchive(zip), files);
   for (size_t at = 0; at < zip.size(); ++at) {
     EXPECT_TRUE(absl::IsInvalidArgument(UnzipArchive(zip.substr(0, at)).status())) << at;
@@ -184,9 +186,27 @@ TEST(IamArchiveTest, ADamagedZipFileNeverYieldsOtherContent) {
   }
 }
 
+// MinIO compresses the files of its archives, and ZipArchive does not.
+std::string Compressed(const std::string& stored) {
+  zip_source_t* const source = zip_source_buffer_create(stored.data(), stored.size(), 0, nullptr);
+  zip_t* const zip = zip_open_from_source(source, 0, nullptr);
+  zip_source_keep(source);
+  for (zip_int64_t index = 0; index < zip_get_num_entries(zip, 0); ++index) {
+    EXPECT_EQ(zip_set_file_compression(zip, index, ZIP_CM_DEFLATE, 0), 0);
+  }
+  EXPECT_EQ(zip_close(zip), 0);
+  std::string bytes(stored.size(), '\0');
+  EXPECT_EQ(zip_source_open(source), 0);
+  bytes.resize(zip_source_read(source, bytes.data(), bytes.size()));
+  zip_source_close(source);
+  zip_source_free(source);
+  return bytes;
+}
+
 TEST(IamArchiveTest, ASmallZipFileWithTooMuchContentIsRefused) {
   const std::string half(kArchiveBytesMax / 2 + 1, ' ');
-  const std::string zip = *ZipArchive({{{"users", half}, {"groups", half}}, {}});
+  const std::string zip =
+      Compressed(*ZipArchive({{{"users", half}, {"groups", half}}, {}}, absl::UnixEpoch()));
   EXPECT_LT(zip.size(), MiB(1));
   EXPECT_THAT(std::string(UnzipArchive(zip).status().message()), HasSubstr("more than 32 MiB"));
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/console/zip_writer.h"
+#include "admin/zip_writer.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -13,7 +13,7 @@
 #include "common/base/crc.h"
 #include "common/base/status_macros.h"
 
-namespace ballast::s3::console {
+namespace ballast::admin {
 namespace {
 
 constexpr uint64_t kZip32Max = 0xffffffff;  // in a field, it refers to the ZIP64 record
@@ -82,7 +82,7 @@ void ZipWriter::End() {
   const bool large = std::max(size, offset) >= kZip32Max;
   if (large) extra += Pack({{2, 1}, {2, 24}, {8, size}, {8, size}, {8, offset}});
   const uint64_t size32 = large ? kZip32Max : size;
-  const uint64_t mode = absl::EndsWith(name, "/") ? 040755 : 0100644;
+  const uint64_t mode = absl::EndsWith(name, "/") ? 040755 : 0100000 | file_mode_;
   index_.push_back(
       absl::StrCat("PK\1\2", Pack({{2, kMadeOnUnix}}), EntryFields(modified),
                    Pack({{4, crc}, {4, size32}, {4, size32}, {2, name.size()}, {2, extra.size()}}),
@@ -114,4 +114,4 @@ absl::Status ZipWriter::Send(absl::string_view data) {
   return output_(std::exchange(pending_, {}), data);
 }
 
-}  // namespace ballast::s3::console
+}  // namespace ballast::admin

@@ -10,14 +10,15 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 
-namespace ballast::s3::console {
+namespace ballast::admin {
 
 // Writes an uncompressed zip archive (APPNOTE 6.3, with ZIP64) to a stream. libzip cannot, because it seeks.
 // Only the index stays in memory. Until Finish has written that, the output is no valid archive.
 class ZipWriter {
  public:
   using Output = absl::FunctionRef<absl::Status(absl::string_view, absl::string_view)>;
-  explicit ZipWriter(Output output) : output_(output) {}
+  explicit ZipWriter(Output output, uint32_t file_mode = 0644)
+      : output_(output), file_mode_(file_mode) {}
 
   // An entry is Begin, any number of Writes, and End. A name with a final slash is a directory.
   // Bytes of the name that could lead out of the target directory become %XX, so different names stay different.
@@ -32,6 +33,7 @@ class ZipWriter {
   absl::Status Send(absl::string_view data);
 
   const Output output_;
+  const uint32_t file_mode_;
   std::string pending_;  // goes out with the next data
   uint64_t sent_bytes_ = 0;
   std::deque<std::string> index_;
@@ -45,4 +47,4 @@ class ZipWriter {
   } entry_;
 };
 
-}  // namespace ballast::s3::console
+}  // namespace ballast::admin
