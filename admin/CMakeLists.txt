@@ -4,7 +4,7 @@
 ballast_library(admin_logic
   SOURCES
     command_json.cc contract.cc message_json.cc rate_limits.cc request_checks.cc views.cc zip_writer.cc
-    console/login_table.cc console/object_headers.cc console/roles.cc
+    console/login_table.cc console/object_headers.cc
     methods/ldap/entries.cc
     minio/encrypted_body.cc minio/iam_archive.cc minio/json_fields.cc minio/metrics_names.cc
     reports/cluster_reports.cc reports/event_report.cc reports/replication_report.cc
@@ -36,7 +36,7 @@ if(BALLAST_GRPC)
       copy_checker.cc service.cc
       console/archives.cc console/console.cc console/logins.cc console/routes.cc
       methods/call.cc
-      methods/buckets/bucket_status.cc methods/buckets/buckets.cc methods/buckets/key_history.cc
+      methods/buckets/buckets.cc methods/buckets/key_history.cc
       methods/buckets/snapshots.cc methods/buckets/undo.cc methods/buckets/webhooks.cc
       methods/cluster/checks.cc methods/cluster/classes.cc methods/cluster/configuration.cc
       methods/cluster/encryption.cc methods/cluster/members.cc methods/cluster/nodes.cc methods/cluster/protection.cc

@@ -3,12 +3,10 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "admin/message_json.h"
 #include "admin/views.h"
-#include "catalog/protocol/response.h"
 #include "client/health/findings.h"
 #include "common/types/chunks/erasure_profile.h"
 #include "common/types/limits.h"
@@ -130,12 +128,6 @@ Json FlatProtection(const api::ProtectionReport& report) {
     json[name] = state.at(name);
   }
   return json;
-}
-
-template <typename Response>
-const Response* As(const Message& message) {
-  return message.GetDescriptor() == Response::descriptor() ? static_cast<const Response*>(&message)
-                                                           : nullptr;
 }
 
 // For the responses that are one line.

@@ -61,6 +61,35 @@ absl::Status KeyDenied(const Method& method, const s3::iam::Principal& principal
   return ActionDenied(needs, decision);
 }
 
+struct NeededAction {
+  absl::string_view name;
+  bool needs_allow = true;  // otherwise only a Deny counts
+};
+
+// The same changes need the same actions as by MinIO's routes.
+std::vector<NeededAction> ActionsOfRequest(const Method& method, const Message& request) {
+  std::vector<NeededAction> actions;
+  bool only_status = false;
+  if (const auto* const update = As<api::UpdateUserRequest>(request)) {
+    api::UpdateUserRequest user = *update;
+    if (user.has_disabled()) actions.push_back({StatusActionOf(method)});
+    if (user.disabled()) actions.push_back({"admin:DisableUser", false});
+    user.clear_name();
+    user.clear_edited();
+    user.clear_disabled();
+    only_status = !actions.empty() && user.ByteSizeLong() == 0;
+  } else if (const auto* const group = As<api::PutUserGroupRequest>(request)) {
+    const bool removes = !group->remove_members().empty();
+    if (group->has_disabled()) actions.push_back({StatusActionOf(method)});
+    if (group->disabled()) actions.push_back({"admin:DisableGroup", false});
+    if (removes) actions.push_back({"admin:RemoveUserFromGroup", false});
+    only_status =
+        group->has_disabled() && !group->create() && !removes && group->add_members().empty();
+  }
+  if (!only_status) actions.push_back({method.access().action()});
+  return actions;
+}
+
 }  // namespace
 
 const google::protobuf::ServiceDescriptor& Method::Service() {
@@ -142,40 +171,6 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
   if (ReachesOwn(needed, principal) && !decision.forbidden()) return Reach::kOwnKeys;
   return KeyDenied(method, principal, action, decision);
 }
-
-namespace {
-
-struct NeededAction {
-  absl::string_view name;
-  bool needs_allow = true;  // otherwise only a Deny counts
-};
-
-// The same changes need the same actions as by MinIO's routes.
-std::vector<NeededAction> ActionsOfRequest(const Method& method, const Message& request) {
-  std::vector<NeededAction> actions;
-  bool only_status = false;
-  if (request.GetDescriptor() == api::UpdateUserRequest::descriptor()) {
-    api::UpdateUserRequest user = static_cast<const api::UpdateUserRequest&>(request);
-    if (user.has_disabled()) actions.push_back({StatusActionOf(method)});
-    if (user.disabled()) actions.push_back({"admin:DisableUser", false});
-    user.clear_name();
-    user.clear_edited();
-    user.clear_disabled();
-    only_status = !actions.empty() && user.ByteSizeLong() == 0;
-  } else if (request.GetDescriptor() == api::PutUserGroupRequest::descriptor()) {
-    const auto& group = static_cast<const api::PutUserGroupRequest&>(request);
-    const bool removes = !group.remove_members().empty();
-    if (group.has_disabled()) actions.push_back({StatusActionOf(method)});
-    if (group.disabled()) actions.push_back({"admin:DisableGroup", false});
-    if (removes) actions.push_back({"admin:RemoveUserFromGroup", false});
-    only_status =
-        group.has_disabled() && !group.create() && !removes && group.add_members().empty();
-  }
-  if (!only_status) actions.push_back({method.access().action()});
-  return actions;
-}
-
-}  // namespace
 
 std::string BucketOfRequest(const Message& request) {
   const auto text = [&request](const std::string& name) {

@@ -68,6 +68,13 @@ class Method {
   const google::protobuf::MethodDescriptor* descriptor_;
 };
 
+// Null if the message has another type.
+template <typename Type>
+const Type* As(const Message& message) {
+  return message.GetDescriptor() == Type::descriptor() ? static_cast<const Type*>(&message)
+                                                       : nullptr;
+}
+
 // Receives each response of a call. Its error ends the call.
 using Emit = absl::FunctionRef<absl::Status(const Message&)>;
 

@@ -2,7 +2,6 @@
 #include "admin/copy_checker.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "admin/standby/progress.h"
 #include "catalog/config/destinations.h"
 #include "catalog/keys/key_ring_store.h"

@@ -4,6 +4,7 @@
 #include <google/protobuf/unknown_field_set.h>
 
 #include <limits>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -74,74 +75,77 @@ absl::Status BadField(const std::string& path, absl::string_view expected) {
   return InvalidArgument(absl::StrCat("'", path, "' must be ", expected));
 }
 
-template <typename Number>
-absl::StatusOr<Number> IntegerOf(const nlohmann::json& json, const Field& field,
-                                 const std::string& path) {
-  Number value = 0;
-  const bool hexadecimal =
-      json.is_string() && (field.name() == "handle" || field.name() == "crc32c");
-  const std::string text = json.is_string() ? json.get<std::string>() : json.dump();
-  if (hexadecimal ? absl::SimpleHexAtoi(text, &value) : absl::SimpleAtoi(text, &value))
-    return value;
-  return BadField(path, absl::StrCat("a whole number from ", std::numeric_limits<Number>::min(),
-                                     " to ", std::numeric_limits<Number>::max()));
-}
+using Reflection = google::protobuf::Reflection;
+
+template <typename Value>
+using Setter = void (Reflection::*)(Message*, const Field*, std::type_identity_t<Value>) const;
+
+absl::Status MergeObject(const nlohmann::json& json, const std::string& prefix,
+                         UnknownFields unknown, Message& message);
 
 // Sets one field, or appends to it if it is repeated.
-class FieldWriter {
- public:
-  FieldWriter(Message& message, const Field& field, std::string path, UnknownFields unknown)
-      : message_(message), field_(field), path_(std::move(path)), unknown_(unknown) {}
-
-  absl::Status Write(const nlohmann::json& json);
-
- private:
-  using Reflection = google::protobuf::Reflection;
-  template <typename Value>
-  using Setter = void (Reflection::*)(Message*, const Field*, Value) const;
-
-  template <typename Value>
-  absl::Status Store(absl::StatusOr<Value> value, Setter<Value> set, Setter<Value> add) {
-    RETURN_IF_ERROR(value.status());
-    (message_.GetReflection()->*(field_.is_repeated() ? add : set))(&message_, &field_,
-                                                                    *std::move(value));
+absl::Status MergeValue(const nlohmann::json& json, const Field& field, const std::string& path,
+                        UnknownFields unknown, Message& message) {
+  const Reflection& to = *message.GetReflection();
+  const auto store = [&]<typename Value>(Value value, Setter<Value> set, Setter<Value> add) {
+    (to.*(field.is_repeated() ? add : set))(&message, &field, std::move(value));
     return absl::OkStatus();
-  }
-
-  template <typename Number>
-  absl::Status StoreInteger(const nlohmann::json& json, Setter<Number> set, Setter<Number> add) {
-    return Store(IntegerOf<Number>(json, field_, path_), set, add);
-  }
-
-  absl::Status StoreEnum(const nlohmann::json& json) {
-    const auto& type = *field_.enum_type();
-    const auto* const value =
-        json.is_string() ? type.FindValueByName(json.get<std::string>()) : nullptr;
-    if (value != nullptr)
-      return Store<int>(value->number(), &Reflection::SetEnumValue, &Reflection::AddEnumValue);
-    if (unknown_ == UnknownFields::kIgnore) return absl::OkStatus();
-    std::string names;
-    for (int i = 0; i < type.value_count(); ++i)
-      absl::StrAppend(&names, i == 0 ? "" : ", ", type.value(i)->name());
-    return BadField(path_, "one of " + names);
-  }
-
-  absl::Status StoreString(const nlohmann::json& json) {
-    if (!json.is_string()) return BadField(path_, "a string");
-    std::string value;
-    if (!IsBinary(field_)) {
-      value = json.get<std::string>();
-    } else if (!absl::Base64Unescape(json.get_ref<const std::string&>(), &value)) {
-      return BadField(path_, "in base64");
+  };
+  const auto store_integer = [&]<typename Number>(Number value, Setter<Number> set,
+                                                  Setter<Number> add) {
+    const bool hexadecimal =
+        json.is_string() && (field.name() == "handle" || field.name() == "crc32c");
+    const std::string text = json.is_string() ? json.get<std::string>() : json.dump();
+    if (hexadecimal ? absl::SimpleHexAtoi(text, &value) : absl::SimpleAtoi(text, &value))
+      return store(value, set, add);
+    return BadField(path, absl::StrCat("a whole number from ", std::numeric_limits<Number>::min(),
+                                       " to ", std::numeric_limits<Number>::max()));
+  };
+  switch (field.cpp_type()) {
+    case Field::CPPTYPE_INT32:
+      return store_integer(int32_t{}, &Reflection::SetInt32, &Reflection::AddInt32);
+    case Field::CPPTYPE_INT64:
+      return store_integer(int64_t{}, &Reflection::SetInt64, &Reflection::AddInt64);
+    case Field::CPPTYPE_UINT32:
+      return store_integer(uint32_t{}, &Reflection::SetUInt32, &Reflection::AddUInt32);
+    case Field::CPPTYPE_UINT64:
+      return store_integer(uint64_t{}, &Reflection::SetUInt64, &Reflection::AddUInt64);
+    case Field::CPPTYPE_DOUBLE:
+      if (!json.is_number()) return BadField(path, "a number");
+      return store(json.get<double>(), &Reflection::SetDouble, &Reflection::AddDouble);
+    case Field::CPPTYPE_FLOAT:
+      if (!json.is_number()) return BadField(path, "a number");
+      return store(json.get<float>(), &Reflection::SetFloat, &Reflection::AddFloat);
+    case Field::CPPTYPE_BOOL:
+      if (!json.is_boolean()) return BadField(path, "true or false");
+      return store(json.get<bool>(), &Reflection::SetBool, &Reflection::AddBool);
+    case Field::CPPTYPE_ENUM: {
+      const auto& type = *field.enum_type();
+      const auto* const value =
+          json.is_string() ? type.FindValueByName(json.get<std::string>()) : nullptr;
+      if (value != nullptr)
+        return store(value->number(), &Reflection::SetEnumValue, &Reflection::AddEnumValue);
+      if (unknown == UnknownFields::kIgnore) return absl::OkStatus();
+      std::string names;
+      for (int i = 0; i < type.value_count(); ++i)
+        absl::StrAppend(&names, i == 0 ? "" : ", ", type.value(i)->name());
+      return BadField(path, "one of " + names);
     }
-    return Store<std::string>(std::move(value), &Reflection::SetString, &Reflection::AddString);
+    case Field::CPPTYPE_STRING: {
+      if (!json.is_string()) return BadField(path, "a string");
+      std::string value = json.get<std::string>();
+      if (IsBinary(field) && !absl::Base64Unescape(json.get_ref<const std::string&>(), &value))
+        return BadField(path, "in base64");
+      return store(std::move(value), &Reflection::SetString, &Reflection::AddString);
+    }
+    case Field::CPPTYPE_MESSAGE:
+      break;
   }
-
-  Message& message_;
-  const Field& field_;
-  const std::string path_;
-  const UnknownFields unknown_;
-};
+  if (!json.is_object()) return BadField(path, "an object");
+  return MergeObject(json, path + ".", unknown,
+                     field.is_repeated() ? *to.AddMessage(&message, &field)
+                                         : *to.MutableMessage(&message, &field));
+}
 
 // `prefix` is empty, or the path of `message` and a dot.
 absl::Status MergeObject(const nlohmann::json& json, const std::string& prefix,
@@ -159,48 +163,15 @@ absl::Status MergeObject(const nlohmann::json& json, const std::string& prefix,
         return InvalidArgument(absl::StrCat("'", path, "' excludes '", other->name(), "'"));
       }
     }
-    FieldWriter writer(message, *field, path, unknown);
     if (!field->is_repeated()) {
-      RETURN_IF_ERROR(writer.Write(value));
+      RETURN_IF_ERROR(MergeValue(value, *field, path, unknown, message));
       continue;
     }
     if (!value.is_array()) return BadField(path, "an array");
-    for (const nlohmann::json& element : value) RETURN_IF_ERROR(writer.Write(element));
+    for (const nlohmann::json& element : value)
+      RETURN_IF_ERROR(MergeValue(element, *field, path, unknown, message));
   }
   return absl::OkStatus();
-}
-
-absl::Status FieldWriter::Write(const nlohmann::json& json) {
-  switch (field_.cpp_type()) {
-    case Field::CPPTYPE_INT32:
-      return StoreInteger(json, &Reflection::SetInt32, &Reflection::AddInt32);
-    case Field::CPPTYPE_INT64:
-      return StoreInteger(json, &Reflection::SetInt64, &Reflection::AddInt64);
-    case Field::CPPTYPE_UINT32:
-      return StoreInteger(json, &Reflection::SetUInt32, &Reflection::AddUInt32);
-    case Field::CPPTYPE_UINT64:
-      return StoreInteger(json, &Reflection::SetUInt64, &Reflection::AddUInt64);
-    case Field::CPPTYPE_DOUBLE:
-      if (!json.is_number()) return BadField(path_, "a number");
-      return Store<double>(json.get<double>(), &Reflection::SetDouble, &Reflection::AddDouble);
-    case Field::CPPTYPE_FLOAT:
-      if (!json.is_number()) return BadField(path_, "a number");
-      return Store<float>(json.get<float>(), &Reflection::SetFloat, &Reflection::AddFloat);
-    case Field::CPPTYPE_BOOL:
-      if (!json.is_boolean()) return BadField(path_, "true or false");
-      return Store<bool>(json.get<bool>(), &Reflection::SetBool, &Reflection::AddBool);
-    case Field::CPPTYPE_ENUM:
-      return StoreEnum(json);
-    case Field::CPPTYPE_STRING:
-      return StoreString(json);
-    case Field::CPPTYPE_MESSAGE:
-      break;
-  }
-  if (!json.is_object()) return BadField(path_, "an object");
-  const Reflection& to = *message_.GetReflection();
-  return MergeObject(json, path_ + ".", unknown_,
-                     field_.is_repeated() ? *to.AddMessage(&message_, &field_)
-                                          : *to.MutableMessage(&message_, &field_));
 }
 
 // Calls `visit` for each value that is set, at any depth. The index is -1 unless it is repeated.

@@ -60,30 +60,22 @@ constexpr absl::string_view kRecordMethods[] = {
 
 // What the audit log must know of a response.
 std::string OutcomeDetail(const Message& response) {
-  if (response.GetDescriptor() == api::AccessKey::descriptor() &&
-      static_cast<const api::AccessKey&>(response).has_secret())
-    return "created " + static_cast<const api::AccessKey&>(response).id();
-  if (response.GetDescriptor() == api::IssueCredentialsResponse::descriptor()) {
-    return "issued " +
-           static_cast<const api::IssueCredentialsResponse&>(response).credential().id();
-  }
-  if (response.GetDescriptor() == api::ChangeConfigResponse::descriptor()) {
-    return "changed " +
-           absl::StrJoin(static_cast<const api::ChangeConfigResponse&>(response).changed(), " ");
-  }
-  if (response.GetDescriptor() == api::PutIntegrationResponse::descriptor()) {
-    const auto& put = static_cast<const api::PutIntegrationResponse&>(response);
-    return "keys: " + absl::StrJoin(put.changed_keys(), " ");
-  }
+  if (const auto* key = As<api::AccessKey>(response); key != nullptr && key->has_secret())
+    return "created " + key->id();
+  if (const auto* issued = As<api::IssueCredentialsResponse>(response))
+    return "issued " + issued->credential().id();
+  if (const auto* change = As<api::ChangeConfigResponse>(response))
+    return "changed " + absl::StrJoin(change->changed(), " ");
+  if (const auto* put = As<api::PutIntegrationResponse>(response))
+    return "keys: " + absl::StrJoin(put->changed_keys(), " ");
   return "";
 }
 
 // A view belongs to the bucket that it shows. One that cannot be read needs the right to all buckets.
 std::string BucketToAuthorize(client::Client& client, const Message& request) {
-  if (request.GetDescriptor() != api::RemoveViewRequest::descriptor())
-    return BucketOfRequest(request);
-  const absl::StatusOr<s3::Bucket> record = s3::Buckets(client).FindRecord(
-      static_cast<const api::RemoveViewRequest&>(request).name(), s3::Freshness::kCurrent);
+  const auto* const removal = As<api::RemoveViewRequest>(request);
+  if (removal == nullptr) return BucketOfRequest(request);
+  const auto record = s3::Buckets(client).FindRecord(removal->name(), s3::Freshness::kCurrent);
   if (!record.ok()) return "";
   const absl::StatusOr<s3::View> view = s3::ViewOfRecord(*record);
   return view.ok() ? view->of.bucket : "";
@@ -339,12 +331,17 @@ std::function<absl::Status()> RecheckOf(s3::Router& router, const s3::Request& r
 
 Requester RequesterOf(const s3::Request& request, s3::RequestRecord::Origin origin,
                       std::string request_id) {
-  Requester requester;
-  requester.origin = origin;
-  requester.request_id = std::move(request_id);
-  requester.peer = std::string(request.peer);
-  requester.user_agent = std::string(request.Get("user-agent"));
-  return requester;
+  return {.origin = origin,
+          .request_id = std::move(request_id),
+          .peer = std::string(request.peer),
+          .user_agent = std::string(request.Get("user-agent"))};
+}
+
+Requester BeginHttpCall(Service& service, const s3::Request& request, s3::Response& response) {
+  const std::string id = service.router().NextRequestId();
+  response.AddHeader("Server", "Ballast");
+  response.AddHeader("x-amz-request-id", id);
+  return RequesterOf(request, s3::RequestRecord::Origin::kAdminHttp, id);
 }
 
 absl::StatusOr<std::string> ReadRequestBody(const s3::Request& request) {
@@ -392,10 +389,7 @@ absl::Status ServeJsonCall(Service& service, const Method& method, const Request
 
 void HandleHttpRequest(Service& service, bool enabled, const s3::Request& request,
                        s3::Response& response) {
-  Requester requester =
-      RequesterOf(request, s3::RequestRecord::Origin::kAdminHttp, service.router().NextRequestId());
-  response.AddHeader("Server", "Ballast");
-  response.AddHeader("x-amz-request-id", requester.request_id);
+  Requester requester = BeginHttpCall(service, request, response);
   const absl::Status status =
       enabled ? DispatchHttp(service, request, requester, response)
               : absl::PermissionDeniedError(

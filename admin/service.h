@@ -102,6 +102,9 @@ Grant GrantOf(const s3::iam::Principal& principal, const s3::Request& request);
 Requester RequesterOf(const s3::Request& request, s3::RequestRecord::Origin origin,
                       std::string request_id);
 
+// The same for the S3 port, with a new request id, which it adds to the response's headers.
+Requester BeginHttpCall(Service& service, const s3::Request& request, s3::Response& response);
+
 // INVALID_ARGUMENT above kRequestBytesMax.
 absl::StatusOr<std::string> ReadRequestBody(const s3::Request& request);
 

@@ -248,6 +248,26 @@ absl::Status AddRetained(client::Client& client, v1::admin::ReplicationStatus& s
   return absl::OkStatus();
 }
 
+constexpr absl::Duration kProgressInterval = absl::Seconds(5);
+
+void CollectSources(const v1::admin::ReplicationStatus& status, metrics::Samples& samples) {
+  for (const v1::admin::CopySource& source : status.sources()) {
+    const metrics::Labels labels = {{"source", source.cluster_id()},
+                                    {"source_bucket", source.source_bucket()},
+                                    {"bucket", source.bucket()}};
+    if (source.has_complete_unix_ms()) {
+      samples.Gauge("ballast_copy_complete_timestamp_seconds",
+                    "Every change of the source up to this Unix time has arrived here.",
+                    static_cast<double>(source.complete_unix_ms()) / 1000, labels);
+    }
+    samples.Gauge("ballast_copy_source_silent", "1 if the source has stopped reporting.",
+                  source.state() == "silent" ? 1 : 0, labels);
+  }
+  if (status.sources().empty() && status.retained_objects() == 0) return;
+  samples.Gauge("ballast_copy_retained_bytes", "Size of the objects that sources have deleted.",
+                status.retained_bytes(), {});
+}
+
 }  // namespace
 
 absl::Status AddCopySources(client::Client& client, v1::admin::ReplicationStatus& status,
@@ -277,30 +297,6 @@ absl::Status AddCopySources(client::Client& client, v1::admin::ReplicationStatus
   }
   return AddRetained(client, status, cancel);
 }
-
-namespace {
-
-constexpr absl::Duration kProgressInterval = absl::Seconds(5);
-
-void CollectSources(const v1::admin::ReplicationStatus& status, metrics::Samples& samples) {
-  for (const v1::admin::CopySource& source : status.sources()) {
-    const metrics::Labels labels = {{"source", source.cluster_id()},
-                                    {"source_bucket", source.source_bucket()},
-                                    {"bucket", source.bucket()}};
-    if (source.has_complete_unix_ms()) {
-      samples.Gauge("ballast_copy_complete_timestamp_seconds",
-                    "Every change of the source up to this Unix time has arrived here.",
-                    static_cast<double>(source.complete_unix_ms()) / 1000, labels);
-    }
-    samples.Gauge("ballast_copy_source_silent", "1 if the source has stopped reporting.",
-                  source.state() == "silent" ? 1 : 0, labels);
-  }
-  if (status.sources().empty() && status.retained_objects() == 0) return;
-  samples.Gauge("ballast_copy_retained_bytes", "Size of the objects that sources have deleted.",
-                status.retained_bytes(), {});
-}
-
-}  // namespace
 
 ProgressMetrics::ProgressMetrics(client::Client& client)
     : client_(client), source_([this](metrics::Samples& samples) { Collect(samples); }) {

@@ -72,10 +72,7 @@ RemoteLink::RemoteLink(const s3::Destination& destination, std::string bucket,
       allows_plaintext_(destination.allow_plaintext) {}
 
 StoreRequest RemoteLink::Request(const std::string& key, const std::string& version_id) const {
-  StoreRequest request;
-  request.bucket = bucket();
-  request.key = key;
-  request.silence_max = kSilenceMax;
+  StoreRequest request{.bucket = bucket(), .key = key, .silence_max = kSilenceMax};
   if (!source_id_.empty()) request.headers[s3::kReplicationHeader] = source_id_;
   if (!version_id.empty()) request.query = {{"versionId", version_id}};
   return request;
@@ -405,9 +402,7 @@ absl::StatusOr<RemoteBucket> PrepareRemoteBucket(client::Client& client, importe
                                                  const Bucket& source, const std::string& name,
                                                  const std::string& region) {
   if (name == kUnbucketed) return RemoteBucket();  // RemoteLink finds its place
-  StoreRequest bucket;
-  bucket.bucket = name;
-  bucket.silence_max = kPreparationSilenceMax;
+  StoreRequest bucket{.bucket = name, .silence_max = kPreparationSilenceMax};
   bucket.headers[kReplicationHeader] = BucketIdOf(client.cluster().cluster_id(), source.name);
   const bool source_locks = !source.object_lock.empty();
   RemoteBucket result;

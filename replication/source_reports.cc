@@ -50,9 +50,7 @@ absl::StatusOr<bool> SendSourceReports(client::Client& client, const std::string
   bool takes_reports = false;
   for (SourceReport report : reports) {
     report.replaces = opened.predecessors;
-    importer::StoreRequest request;
-    request.bucket = report.bucket;
-    request.silence_max = kSourceReportSilenceMax;
+    importer::StoreRequest request{.bucket = report.bucket, .silence_max = kSourceReportSilenceMax};
     if (!takes_reports) {
       ASSIGN_OR_RETURN(const auto response, store.Send(request.With("GET", {{"versioning", ""}})));
       RETURN_IF_ERROR(importer::ReadWholeBody(*response).status());
@@ -73,6 +71,45 @@ absl::StatusOr<bool> SendSourceReports(client::Client& client, const std::string
     if (absl::IsUnavailable(sent) || absl::IsCancelled(sent)) return sent;
   }
   return true;
+}
+
+constexpr absl::Duration kClaimSilenceMax = absl::Seconds(10);
+
+nlohmann::json ClaimOf(const Bucket& bucket) {
+  return {{"owner", bucket.owner}, {"created_unix_ms", bucket.created_unix_ms}};
+}
+
+std::string RemoteNameOf(const Bucket& bucket, const std::string& destination) {
+  const Replication replication = ParseReplication(bucket.replication).value_or(Replication());
+  for (const ReplicationTarget& target : replication.targets) {
+    if (target.from_all && target.destination == destination) return target.remote_bucket;
+  }
+  return bucket.name;
+}
+
+struct StoredClaim {
+  nlohmann::json fields;
+  uint64_t generation = 0;  // 0: there is none
+
+  bool Matches(const Bucket& bucket, const char* field) const {
+    const nlohmann::json own = ClaimOf(bucket);
+    return client::HasShapeOf(fields, own) && fields[field] == own[field];
+  }
+  bool Covers(const Bucket& bucket) const { return Matches(bucket, "created_unix_ms"); }
+};
+
+absl::StatusOr<StoredClaim> ReadClaim(const client::Records& records, const Bucket& bucket) {
+  const absl::StatusOr<client::Records::Record> record = records.Read(bucket.name);
+  if (absl::IsNotFound(record.status())) return StoredClaim();
+  RETURN_IF_ERROR(record.status());
+  return StoredClaim{nlohmann::json::parse(record->text, nullptr, false), record->generation};
+}
+
+absl::Status WriteClaim(const client::Records& records, const Bucket& bucket,
+                        const StoredClaim& stored) {
+  return stored.fields == ClaimOf(bucket)
+             ? absl::OkStatus()
+             : records.Write(bucket.name, ClaimOf(bucket), stored.generation);
 }
 
 }  // namespace
@@ -161,49 +198,6 @@ absl::Status SourceReporter::Report() {
   return absl::OkStatus();
 }
 
-namespace {
-
-constexpr absl::Duration kClaimSilenceMax = absl::Seconds(10);
-
-nlohmann::json ClaimOf(const Bucket& bucket) {
-  return {{"owner", bucket.owner}, {"created_unix_ms", bucket.created_unix_ms}};
-}
-
-std::string RemoteNameOf(const Bucket& bucket, const std::string& destination) {
-  const Replication replication = ParseReplication(bucket.replication).value_or(Replication());
-  for (const ReplicationTarget& target : replication.targets) {
-    if (target.from_all && target.destination == destination) return target.remote_bucket;
-  }
-  return bucket.name;
-}
-
-struct StoredClaim {
-  nlohmann::json fields;
-  uint64_t generation = 0;  // 0: there is none
-
-  bool Matches(const Bucket& bucket, const char* field) const {
-    const nlohmann::json own = ClaimOf(bucket);
-    return client::HasShapeOf(fields, own) && fields[field] == own[field];
-  }
-  bool Covers(const Bucket& bucket) const { return Matches(bucket, "created_unix_ms"); }
-};
-
-absl::StatusOr<StoredClaim> ReadClaim(const client::Records& records, const Bucket& bucket) {
-  const absl::StatusOr<client::Records::Record> record = records.Read(bucket.name);
-  if (absl::IsNotFound(record.status())) return StoredClaim();
-  RETURN_IF_ERROR(record.status());
-  return StoredClaim{nlohmann::json::parse(record->text, nullptr, false), record->generation};
-}
-
-absl::Status WriteClaim(const client::Records& records, const Bucket& bucket,
-                        const StoredClaim& stored) {
-  return stored.fields == ClaimOf(bucket)
-             ? absl::OkStatus()
-             : records.Write(bucket.name, ClaimOf(bucket), stored.generation);
-}
-
-}  // namespace
-
 BucketClaims::BucketClaims(client::Client& client, const std::string& destination)
     : records_(client, absl::StrCat("s3/claims/", destination)), destination_(destination) {}
 
@@ -212,10 +206,9 @@ absl::Status BucketClaims::Decide(const Bucket& bucket, importer::Store& remote,
   return client::RepeatOnConflict([&]() -> absl::Status {
     ASSIGN_OR_RETURN(StoredClaim stored, ReadClaim(records_, bucket));
     if (!stored.Covers(bucket)) {
-      importer::StoreRequest list;
-      list.bucket = RemoteNameOf(bucket, destination_);
-      list.query = {{"list-type", "2"}, {"max-keys", "1"}};
-      list.silence_max = kClaimSilenceMax;
+      const importer::StoreRequest list{.bucket = RemoteNameOf(bucket, destination_),
+                                        .query = {{"list-type", "2"}, {"max-keys", "1"}},
+                                        .silence_max = kClaimSilenceMax};
       const absl::Status listed = remote.Call(list).status();
       if (!absl::IsNotFound(listed)) RETURN_IF_ERROR(listed);
       bool is_free = !listed.ok();

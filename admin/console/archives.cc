@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/console/archives.h"
 
 #include <nlohmann/json.hpp>
 #include <utility>

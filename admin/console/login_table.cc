@@ -17,6 +17,12 @@ const std::string& HolderOf(const Login& login) {
   return login.owns_key() ? login.last_principal.account : login.access_key_id;
 }
 
+// Browsers share cookies among the ports of a host, so each console needs its own name.
+std::string CookieStart(absl::string_view prefix, const Request& request) {
+  return absl::StrCat(prefix, absl::BytesToHexString(Sha256(request.Get("host")).substr(0, 4)),
+                      "=");
+}
+
 }  // namespace
 
 void LoginTable::Add(const std::string& cookie_hash, Login login, SteadyTime now) {
@@ -52,16 +58,6 @@ std::optional<Login> LoginTable::Find(const std::string& cookie_hash, SteadyTime
   if (found == entries_.end() || found->second.expires <= now) return std::nullopt;
   return found->second.login;
 }
-
-namespace {
-
-// Browsers share cookies among the ports of a host, so each console needs its own name.
-std::string CookieStart(absl::string_view prefix, const Request& request) {
-  return absl::StrCat(prefix, absl::BytesToHexString(Sha256(request.Get("host")).substr(0, 4)),
-                      "=");
-}
-
-}  // namespace
 
 absl::string_view Cookie::ValueIn(const Request& request) const {
   const std::string start = CookieStart(prefix, request);

@@ -64,7 +64,7 @@ absl::Status AsLoginError(const absl::Status& status, bool password_verified) {
 
 }  // namespace
 
-absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
+absl::StatusOr<Visitor> Logins::Verify(Login login) {
   if (login.access_key_id.empty()) return LoginEnded();
   const absl::StatusOr<client::AccessKey> key = rights_.FindKey(login.access_key_id);
   if (!key.ok()) return AsLookUpError(key.status());
@@ -83,17 +83,12 @@ absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
   if (!read.ok() && !absl::IsDataLoss(read.status())) return AsLookUpError(read.status());
   const std::string epoch = read.value_or("damaged");
   if (login.session_epoch.value_or(epoch) != epoch) return LoginEnded();
-  return Visitor{{.access_key_id = login.access_key_id,
-                  .secret_hash = login.secret_hash,
-                  .csrf = login.csrf,
-                  .last_principal = *principal,
-                  .used_at = RealClock().SteadyNow(),
-                  .openid_name = login.openid_name,
-                  .directory_name = login.directory_name,
-                  .session_epoch = epoch,
-                  .key_created_unix_ms = key->created_unix_ms},
-                 key->secret,
-                 *principal};
+  login.last_principal = *principal;
+  login.used_at = RealClock().SteadyNow();
+  login.look_up_at = {};
+  login.session_epoch = epoch;
+  login.key_created_unix_ms = key->created_unix_ms;
+  return Visitor{std::move(login), key->secret, *principal};
 }
 
 absl::Status Logins::CountAttempt(const Request& request, Response& response) {
@@ -119,12 +114,12 @@ void Logins::RefundAttempt(const Request& request) {
 absl::StatusOr<Visitor> Logins::LogIn(const std::string& access_key_id, const std::string& secret,
                                       const Request& request, Response& response) {
   RETURN_IF_ERROR(CountAttempt(request, response));
-  absl::StatusOr<Visitor> visitor = Verify({access_key_id, security::Sha256(secret), NewToken()});
+  absl::StatusOr<Visitor> visitor =
+      Open({access_key_id, security::Sha256(secret), NewToken()}, "", request, response);
   if (IsLoginEnded(visitor.status())) {
     return MakeError(kWrongKey, "the access key or the secret key is wrong");
   }
   RefundAttempt(request);
-  if (visitor.ok()) Keep(visitor->login, "", request, response);
   return visitor;
 }
 
@@ -155,9 +150,7 @@ absl::StatusOr<Visitor> Logins::LogInAtDirectory(const std::string& name,
                                            LoginTable::kLifetime));
   Login login{key.id, security::Sha256(key.secret), NewToken()};
   login.directory_name = user->display_name.empty() ? name : user->display_name;
-  absl::StatusOr<Visitor> visitor = Verify(login);
-  if (visitor.ok()) Keep(visitor->login, "", request, response);
-  return visitor;
+  return Open(login, "", request, response);
 }
 
 absl::StatusOr<Visitor> Logins::Begin(const client::AccessKey& key, const std::string& openid_name,
@@ -165,18 +158,18 @@ absl::StatusOr<Visitor> Logins::Begin(const client::AccessKey& key, const std::s
                                       Response& response) {
   Login login{key.id, security::Sha256(key.secret), NewToken()};
   login.openid_name = openid_name;
-  absl::StatusOr<Visitor> visitor = Verify(login);
-  if (visitor.ok()) Keep(visitor->login, api_path, request, response);
-  return visitor;
+  return Open(login, api_path, request, response);
 }
 
-void Logins::Keep(const Login& login, absl::string_view api_path, const Request& request,
-                  Response& response) {
+absl::StatusOr<Visitor> Logins::Open(const Login& login, absl::string_view api_path,
+                                     const Request& request, Response& response) {
+  ASSIGN_OR_RETURN(Visitor visitor, Verify(login));
   const std::string cookie = NewToken();
   kLoginCookie.Set(cookie, api_path, request, response);
   const absl::MutexLock lock(&mu_);
   table_.Remove(CookieHash(request));
-  table_.Add(security::Sha256(cookie), login, RealClock().SteadyNow());
+  table_.Add(security::Sha256(cookie), visitor.login, RealClock().SteadyNow());
+  return visitor;
 }
 
 void Logins::LogOut(const Request& request, Response& response) {

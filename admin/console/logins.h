@@ -58,11 +58,12 @@ class Logins {
   absl::StatusOr<Visitor> Find(const Request& request, bool for_status);
 
  private:
-  absl::StatusOr<Visitor> Verify(const Login& login);
+  absl::StatusOr<Visitor> Verify(Login login);
   absl::Status CountAttempt(const Request& request, Response& response);
   void RefundAttempt(const Request& request);
-  void Keep(const Login& login, absl::string_view api_path, const Request& request,
-            Response& response);
+  // Verifies the login, keeps it, and adds its cookie to `response`.
+  absl::StatusOr<Visitor> Open(const Login& login, absl::string_view api_path,
+                               const Request& request, Response& response);
 
   Rights& rights_;
   absl::Mutex mu_;

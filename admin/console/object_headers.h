@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <string>
-
 #include "absl/strings/string_view.h"
-#include "absl/time/time.h"
 #include "catalog/protocol/response.h"
 
 namespace ballast::s3::console {

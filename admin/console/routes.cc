@@ -20,7 +20,6 @@
 #include "absl/strings/strip.h"
 #include "admin/console/console.h"
 #include "admin/console/object_headers.h"
-#include "admin/console/roles.h"
 #include "admin/message_json.h"
 #include "admin/methods/buckets/undo.h"
 #include "admin/methods/identity/effective_rights.h"
@@ -105,8 +104,15 @@ absl::Status SendLoginMethods(Rights& rights, Response& response) {
   return SendJson({{"directory", directory.ok() && *directory != nullptr}}, response);
 }
 
-Role RoleIn(const Request& request, const iam::Principal& principal) {
-  return RoleOf(principal, admin::GrantOf(principal, request).context);
+// Decides which pages the console shows.
+std::string RoleOf(const admin::Grant& grant) {
+  const auto may = [&grant](absl::string_view action) {
+    return iam::EvaluateAdmin(*grant.principal, action, grant.context).allowed;
+  };
+  if (grant.key == api::Access::KEY_UNRESTRICTED) return "admin";
+  if (grant.key == api::Access::KEY_READ_ONLY) return "viewer";
+  if (may("admin:*")) return "admin";
+  return may("admin:ServerInfo") ? "viewer" : "user";
 }
 
 void AddIsolationHeaders(Response::Headers& headers) {
@@ -114,6 +120,15 @@ void AddIsolationHeaders(Response::Headers& headers) {
   headers.emplace_back("Cross-Origin-Resource-Policy", "same-origin");
   headers.emplace_back("Referrer-Policy", "no-referrer");
   headers.emplace_back("X-Frame-Options", "DENY");
+}
+
+constexpr size_t kJsonBytesMax = KiB(64);
+
+absl::Status Send(int http_status, const nlohmann::json& body, Response& response) {
+  response.AddHeader("Content-Type", "application/json");
+  response.AddHeader("Cache-Control", "no-store");
+  return response.Send(http_status,
+                       body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
 
 }  // namespace
@@ -184,8 +199,12 @@ absl::Status Routes::Dispatch(Exchange& exchange) {
   }
   if (!IsRead(request)) return MakeError(kMethodNotAllowed, "use GET");
   if (exchange.target.path == "/metrics") return HandleMetrics(exchange);
-  if (exchange.target.path == oidc::kCallbackPath) return HandleCallback(exchange);
-  return SendPage(exchange.target.path, request, exchange.response);
+  if (exchange.target.path != oidc::kCallbackPath)
+    return SendPage(exchange.target.path, request, exchange.response);
+  // Finish responds in any case, so a failure only reaches the audit log.
+  exchange.operation = "ConsoleLogin";
+  ASSIGN_OR_RETURN(exchange.visitor, openid_.Finish(request, exchange.detail, exchange.response));
+  return absl::OkStatus();
 }
 
 absl::Status Routes::DispatchApi(Exchange& exchange) {
@@ -245,14 +264,6 @@ absl::Status Routes::HandleLogin(Exchange& exchange) {
   return SendSession(exchange);
 }
 
-// It has responded in any case, so a failure only reaches the audit log.
-absl::Status Routes::HandleCallback(Exchange& exchange) {
-  exchange.operation = "ConsoleLogin";
-  ASSIGN_OR_RETURN(exchange.visitor,
-                   openid_.Finish(exchange.request, exchange.detail, exchange.response));
-  return absl::OkStatus();
-}
-
 absl::Status Routes::SendSession(Exchange& exchange) const {
   const Visitor& visitor = exchange.visitor;
   const iam::Principal& principal = visitor.principal;
@@ -266,7 +277,7 @@ absl::Status Routes::SendSession(Exchange& exchange) const {
   return SendJson(
       {{"access_key", visitor.login.access_key_id},
        {"account", visitor.principal.account},
-       {"role", RoleName(RoleIn(exchange.request, principal))},
+       {"role", RoleOf(grant)},
        {"csrf", visitor.login.csrf},
        {"version", VersionText()},
        {"s3_url", S3Url(exchange.request)},
@@ -321,11 +332,10 @@ absl::Status Routes::HandleRights(Exchange& exchange) {
   const iam::Principal& principal = exchange.visitor.principal;
   const admin::Grant grant = admin::GrantOf(principal, exchange.request);
   nlohmann::json rights = nlohmann::json::object();
-  for (const BucketRights& one :
-       EffectiveRights(principal, principal.policy == nullptr ? "" : principal.policy->text,
-                       {bucket}, RealClock().WallNow(), grant.context)) {
-    for (const std::string& word : one.everywhere) rights[word] = true;
-    for (const std::string& word : one.in_part) rights[word] = true;
+  for (const auto& one :
+       EffectiveRights(principal, {bucket}, RealClock().WallNow(), grant.context)) {
+    for (const std::string& word : one.all_keys()) rights[word] = true;
+    for (const std::string& word : one.some_keys()) rights[word] = true;
   }
   const api::UndeleteRequest undelete;
   const auto reach = admin::ReachOf(admin::Method::Of(undelete), grant);
@@ -372,8 +382,9 @@ absl::Status Routes::HandleShare(Exchange& exchange) {
                   exchange.response);
 }
 
-absl::StatusOr<admin::Requester> Routes::RequesterFor(const admin::Method& method,
-                                                      Exchange& exchange) {
+absl::Status Routes::HandleAdmin(Exchange& exchange, absl::string_view name) {
+  ASSIGN_OR_RETURN(const admin::Method method, admin::Method::Named(name));
+  ASSIGN_OR_RETURN(const std::string body, admin::ReadRequestBody(exchange.request));
   if (!method.access().during_outage() && !exchange.visitor.verified) {
     ASSIGN_OR_RETURN(exchange.visitor, logins_.Find(exchange.request, /*for_status=*/false));
   }
@@ -387,18 +398,11 @@ absl::StatusOr<admin::Requester> Routes::RequesterFor(const admin::Method& metho
     return admin::Authorize(method, admin::GrantOf(visitor.principal, exchange.request));
   };
   exchange.audited = true;
-  return requester;
-}
-
-absl::Status Routes::HandleAdmin(Exchange& exchange, absl::string_view name) {
-  ASSIGN_OR_RETURN(const admin::Method method, admin::Method::Named(name));
-  ASSIGN_OR_RETURN(const std::string body, admin::ReadRequestBody(exchange.request));
-  ASSIGN_OR_RETURN(const admin::Requester requester, RequesterFor(method, exchange));
   return admin::ServeJsonCall(admin_, method, requester, body, exchange.response);
 }
 
 absl::Status Routes::HandleTraffic(Exchange& exchange) {
-  if (RoleIn(exchange.request, exchange.visitor.principal) == Role::kUser) {
+  if (RoleOf(admin::GrantOf(exchange.visitor.principal, exchange.request)) == "user") {
     return MakeError(kAccessDenied,
                      "this needs a key of the store's own account, or admin:ServerInfo");
   }
@@ -429,19 +433,6 @@ absl::Status Routes::HandleMetrics(Exchange& exchange) const {
   exchange.response.AddHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
   return exchange.response.Send(200, metrics::RenderText());
 }
-
-namespace {
-
-constexpr size_t kJsonBytesMax = KiB(64);
-
-absl::Status Send(int http_status, const nlohmann::json& body, Response& response) {
-  response.AddHeader("Content-Type", "application/json");
-  response.AddHeader("Cache-Control", "no-store");
-  return response.Send(http_status,
-                       body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
-}
-
-}  // namespace
 
 absl::StatusOr<nlohmann::json> ReadJsonObject(const Request& request) {
   ASSIGN_OR_RETURN(const std::string text, ReadAll(*request.body, kJsonBytesMax));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/methods/call.h"
 
+#include <thread>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -8,6 +9,7 @@
 #include "common/base/check.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
+#include "common/env/optional_thread.h"
 
 namespace ballast::admin {
 namespace {
@@ -46,6 +48,21 @@ absl::Status Call::Await(absl::Duration limit, absl::FunctionRef<absl::Status()>
   }
 }
 
+void RunBriefly(Call& call, absl::Duration timeout, absl::FunctionRef<void(Call&)> run) {
+  client::Cancellation limit;
+  const client::Cancellation::Hook hook(&call.cancel, [&limit] { limit.Cancel(); });
+  std::vector<std::thread> timer;
+  const auto expire = [&limit, timeout] {
+    limit.WaitFor(timeout);
+    limit.Cancel();
+  };
+  if (!TryStartThread(timer, expire)) return;
+  Call brief{call.client, limit, call.timeout, call.controllers};
+  run(brief);
+  limit.Cancel();
+  timer.front().join();
+}
+
 void Handlers::Insert(const Message& request, const Message& response, bool streams,
                       Handler handler) {
   const Method method = Method::Of(request);
@@ -58,17 +75,19 @@ void Handlers::Insert(const Message& request, const Message& response, bool stre
 absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
   static const Handlers* const kHandlers = [] {
     auto* const handlers = new Handlers;
-    for (const auto add :
-         {AddStatusMethods,      AddServerMethods,       AddProtectionMethods,
-          AddClassMethods,       AddCheckMethods,        AddNodeMethods,
-          AddMemberMethods,      AddSecurityMethods,     AddIdentityMethods,
-          AddKeyMethods,         AddNamedPolicyMethods,  AddIdentityTransferMethods,
-          AddUserGroupMethods,   AddExplainAccessMethod, AddBucketMethods,
-          AddSnapshotMethods,    AddEncryptionMethods,   AddWebhookMethods,
-          AddOpenIdMethods,      AddStandbyMethods,      AddDestinationMethods,
-          AddReplicationMethods, AddLdapMethods,         AddReplicationProgressMethods,
-          AddUndoMethods,        AddUsageMethod,         AddConfigMethods,
-          AddIntegrationMethods}) {
+    for (const auto add : {AddStatusMethods,       AddServerMethods,
+                           AddProtectionMethods,   AddClassMethods,
+                           AddCheckMethods,        AddNodeMethods,
+                           AddMemberMethods,       AddSecurityMethods,
+                           AddIdentityMethods,     AddKeyMethods,
+                           AddNamedPolicyMethods,  AddIdentityTransferMethods,
+                           AddExplainAccessMethod, AddBucketMethods,
+                           AddSnapshotMethods,     AddEncryptionMethods,
+                           AddWebhookMethods,      AddStandbyMethods,
+                           AddDestinationMethods,  AddReplicationMethods,
+                           AddLdapMethods,         AddReplicationProgressMethods,
+                           AddUndoMethods,         AddUsageMethod,
+                           AddConfigMethods,       AddIntegrationMethods}) {
       add(*handlers);
     }
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());

@@ -69,10 +69,20 @@ struct Call {
     return client.controller().Call<Response>(request, controller_timeout);
   }
 
+  absl::StatusOr<v1::QueryResponse> QueryShards() const {
+    return AskController<v1::QueryResponse>(v1::QueryRequest());
+  }
+  absl::StatusOr<v1::ListNodesResponse> ReadNodes() const {
+    return AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
+  }
+
   // Repeats `check` while it is UNAVAILABLE or DEADLINE_EXCEEDED. After `limit`, or when the call is
   // cancelled, returns the last error.
   absl::Status Await(absl::Duration limit, absl::FunctionRef<absl::Status()> check) const;
 };
+
+// Runs `run` with a call that is cancelled after `timeout`; not at all if no thread can be started.
+void RunBriefly(Call& call, absl::Duration timeout, absl::FunctionRef<void(Call&)> run);
 
 template <typename Response>
 using Stream = absl::FunctionRef<absl::Status(const Response&)>;
@@ -80,8 +90,14 @@ using Stream = absl::FunctionRef<absl::Status(const Response&)>;
 // The code of each method, by the type of its request.
 class Handlers {
  public:
+  template <typename... Functions>
+  void Add(Functions... functions) {
+    (AddOne(functions), ...);
+  }
+
+ private:
   template <typename Request, typename Response>
-  void Add(absl::StatusOr<Response> (*run)(Call&, const Request&)) {
+  void AddOne(absl::StatusOr<Response> (*run)(Call&, const Request&)) {
     Insert(Request::default_instance(), Response::default_instance(), /*streams=*/false,
            [run](Call& call, const Message& request, Emit emit) {
              const absl::StatusOr<Response> response =
@@ -91,14 +107,13 @@ class Handlers {
   }
 
   template <typename Request, typename Response>
-  void Add(absl::Status (*run)(Call&, const Request&, Stream<Response>)) {
+  void AddOne(absl::Status (*run)(Call&, const Request&, Stream<Response>)) {
     Insert(Request::default_instance(), Response::default_instance(), /*streams=*/true,
            [run](Call& call, const Message& request, Emit emit) {
              return run(call, static_cast<const Request&>(request), emit);
            });
   }
 
- private:
   using Handler = std::function<absl::Status(Call&, const Message&, Emit)>;
   friend absl::Status RunMethod(Call& call, const Message& request, Emit emit);
 
@@ -118,7 +133,6 @@ void AddSecurityMethods(Handlers& handlers);
 void AddIdentityMethods(Handlers& handlers);
 void AddKeyMethods(Handlers& handlers);
 void AddNamedPolicyMethods(Handlers& handlers);
-void AddUserGroupMethods(Handlers& handlers);
 void AddIdentityTransferMethods(Handlers& handlers);
 void AddStandbyMethods(Handlers& handlers);
 void AddExplainAccessMethod(Handlers& handlers);
@@ -127,7 +141,6 @@ void AddSnapshotMethods(Handlers& handlers);
 void AddUndoMethods(Handlers& handlers);
 void AddUsageMethod(Handlers& handlers);
 void AddLdapMethods(Handlers& handlers);
-void AddOpenIdMethods(Handlers& handlers);
 void AddConfigMethods(Handlers& handlers);
 void AddIntegrationMethods(Handlers& handlers);
 void AddWebhookMethods(Handlers& handlers);
@@ -139,5 +152,22 @@ void AddEncryptionMethods(Handlers& handlers);
 // Runs the method that takes `request`, on this thread. It checks no rights of its own: the cluster
 // checks those of `call.client`.
 absl::Status RunMethod(Call& call, const Message& request, Emit emit);
+
+// Run another method of this store.
+template <typename Response>
+absl::Status FollowHere(Call& call, const Message& request, Stream<Response> each) {
+  return RunMethod(call, request,
+                   [each](const Message& one) { return each(static_cast<const Response&>(one)); });
+}
+
+template <typename Response>
+absl::StatusOr<Response> CallHere(Call& call, const Message& request) {
+  Response response;
+  RETURN_IF_ERROR(RunMethod(call, request, [&response](const Message& one) {
+    response.CopyFrom(one);
+    return absl::OkStatus();
+  }));
+  return response;
+}
 
 }  // namespace ballast::admin

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/minio/admin_api.h"
-
 #include <optional>
 #include <string>
 #include <utility>
@@ -285,29 +283,24 @@ absl::Status Dispatch(const s3::Request& request, bool enabled, Exchange& exchan
 
 }  // namespace
 
-AdminApi::AdminApi(Service& service, bool enabled)
-    : service_(service), enabled_(enabled), started_(RealClock().SteadyNow()) {}
-
-void AdminApi::Handle(const s3::Request& request, s3::Response& response) const {
-  Exchange exchange{.service = service_,
-                    .requester = RequesterOf(request, s3::RequestRecord::Origin::kAdminHttp,
-                                             service_.router().NextRequestId()),
-                    .host = request.Get("host"),
-                    .uptime = RealClock().SteadyNow() - started_};
+void HandleRequest(Service& service, bool enabled, absl::Duration uptime,
+                   const s3::Request& request, s3::Response& response) {
+  Exchange exchange{service, BeginHttpCall(service, request, response), request.Get("host"),
+                    uptime};
   exchange.requester.is_brief = true;
-  response.AddHeader("Server", "Ballast");
-  response.AddHeader("x-amz-request-id", exchange.requester.request_id);
   response.AddHeader("Cache-Control", "no-store");
-  const absl::Status status = Recode(Dispatch(request, enabled_, exchange, response),
+  const absl::Status status = Recode(Dispatch(request, enabled, exchange, response),
                                      absl::StatusCode::kInvalidArgument, kInvalidParameter);
   if (status.ok() || response.begun()) return;
+  SendError(status, {{"RequestId", exchange.requester.request_id}}, response);
+}
+
+void SendError(const absl::Status& status, Value body, s3::Response& response) {
   const s3::S3Error error = HttpErrorOf(status);
+  body["Code"] = error.name;
+  body["Message"] = std::string(status.message());
   response.AddHeader("Content-Type", "application/json");
-  response
-      .Send(error.http_status, TextOf({{"Code", error.name},
-                                       {"Message", std::string(status.message())},
-                                       {"RequestId", exchange.requester.request_id}}))
-      .IgnoreError();
+  response.Send(error.http_status, TextOf(body)).IgnoreError();
 }
 
 absl::StatusOr<bool> Exchange::DisabledParameter() const {
@@ -323,13 +316,14 @@ std::string Exchange::RootUser() const {
                                                              : requester.access_key_id;
 }
 
-absl::Status Exchange::Run(const Message& request, Emit emit) const {
+absl::Status Exchange::Run(const Message& request, Emit emit, const absl::Status& not_found) const {
   RETURN_IF_ERROR(CheckUtf8Fields(request, /*also_bytes=*/false));
   const auto read = [&request](Message& copy) {
     copy.CopyFrom(request);
     return absl::OkStatus();
   };
-  return BlameServer(service.Run(Method::Of(request), requester, read, nullptr, emit));
+  const absl::Status status = service.Run(Method::Of(request), requester, read, nullptr, emit);
+  return absl::IsNotFound(status) && !not_found.ok() ? not_found : BlameServer(status);
 }
 
 absl::Status Recode(const absl::Status& status, absl::StatusCode from, const s3::ErrorCode& to) {

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -131,7 +130,7 @@ Body RestartService(Exchange& exchange) {
   }
   api::RestartNodesRequest request;
   request.set_dry_run(exchange.Parameter("dry-run") == "true");
-  RETURN_IF_ERROR(exchange.Call<api::RestartNodesResponse>(request).status());
+  RETURN_IF_ERROR(exchange.Do(request));
   Value result = {{"action", "restart"}, {"dryRun", request.dry_run()}};
   result["results"][0]["host"] = std::string(exchange.host);
   return TextOf(result);
@@ -209,6 +208,21 @@ Body SetIdpValues(Exchange& exchange, const IdpEntries& idp) {
   return SetConfig(exchange);
 }
 
+absl::StatusOr<api::ListKmsKeysResponse> ReadKmsKeys(const Exchange& exchange) {
+  auto response = exchange.Call<api::ListKmsKeysResponse>(api::ListKmsKeysRequest());
+  if (!response.ok() || !response->keys().empty()) return response;
+  return s3::MakeError(
+      {"NotImplemented", 501},
+      "the store has no named key; see MINIO_KMS_SECRET_KEY, --encryption-key-file and kms_vault");
+}
+
+std::string DefaultKmsKey(const api::ListKmsKeysResponse& response) {
+  for (const auto& key : response.keys()) {
+    if (key.is_default()) return key.name();
+  }
+  return "";
+}
+
 }  // namespace
 
 Body AddIdp(Exchange& exchange) {
@@ -269,31 +283,11 @@ Body DescribeIdp(Exchange& exchange) {
   return TextOf({{"type", idp.type}, {"name", name}, {"info", info}});
 }
 
-namespace {
-
-absl::StatusOr<api::ListKmsKeysResponse> ReadKmsKeys(const Exchange& exchange) {
-  auto response = exchange.Call<api::ListKmsKeysResponse>(api::ListKmsKeysRequest());
-  if (!response.ok() || !response->keys().empty()) return response;
-  return s3::MakeError(
-      {"NotImplemented", 501},
-      "the store has no named key; see MINIO_KMS_SECRET_KEY, --encryption-key-file and kms_vault");
-}
-
-std::string DefaultKmsKey(const api::ListKmsKeysResponse& response) {
-  for (const auto& key : response.keys()) {
-    if (key.is_default()) return key.name();
-  }
-  return "";
-}
-
-}  // namespace
-
 Body CreateKmsKey(Exchange& exchange) {
   api::CreateKmsKeyRequest request;
   request.set_name(exchange.Parameter("key-id"));
-  RETURN_IF_ERROR(Recode(exchange.Call<api::CreateKmsKeyResponse>(request).status(),
-                         absl::StatusCode::kAlreadyExists, {"kms:KeyAlreadyExists", 409}));
-  return "";
+  return NoBody(Recode(exchange.Do(request), absl::StatusCode::kAlreadyExists,
+                       {"kms:KeyAlreadyExists", 409}));
 }
 
 Body ListKmsKeys(Exchange& exchange) {

@@ -225,18 +225,16 @@ absl::StatusOr<std::string> EncryptResponse(const std::string& caller, absl::str
       derived = found->second;
     }
   }
-  if (!derived.key.empty()) {
-    FragmentCipher fragments(derived.header);
-    fragments.SetKey(derived.key);
-    return fragments.SealAll(plain);
-  }
-  const std::string header = RandomHeader(BodyCipher::kArgon2idAesGcm);
+  const bool is_new = derived.key.empty();
+  const std::string header = is_new ? RandomHeader(BodyCipher::kArgon2idAesGcm) : derived.header;
   FragmentCipher fragments(header);
-  RETURN_IF_ERROR(fragments.SetPassword(password));
-  {
+  if (is_new) {
+    RETURN_IF_ERROR(fragments.SetPassword(password));
     const absl::MutexLock lock(&mu);
     if (by_caller->size() >= kResponseKeysMax) by_caller->clear();
     (*by_caller)[caller] = {std::string(password), header, fragments.key()};
+  } else {
+    fragments.SetKey(derived.key);
   }
   return fragments.SealAll(plain);
 }

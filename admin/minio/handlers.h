@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <map>
 #include <string>
-#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -15,8 +13,19 @@
 #include "admin/service.h"
 #include "catalog/protocol/s3_error.h"
 #include "catalog/protocol/target.h"
+#include "common/base/status_macros.h"
 
 namespace ballast::admin::minio {
+
+// MinIO's admin API (docs/s3/minio_admin.md). It translates requests into calls of the admin service,
+// which authorizes and audits them. Thread-safe.
+
+inline constexpr absl::string_view kPathPrefix = "/minio/admin/";
+inline constexpr absl::string_view kKmsPathPrefix = "/minio/kms/";
+
+// Unless `enabled`, it refuses all requests. Requires: the target starts with one of those prefixes.
+void HandleRequest(Service& service, bool enabled, absl::Duration uptime,
+                   const s3::Request& request, s3::Response& response);
 
 // One request whose caller has the action of its route.
 struct Exchange {
@@ -40,40 +49,37 @@ struct Exchange {
 
   // Runs the method of `request` with the route's action. Unless it is OK, `not_found` replaces NOT_FOUND.
   template <typename Response>
-  absl::StatusOr<Response> Call(const Message& request,
-                                const absl::Status& not_found = absl::OkStatus()) const {
+  absl::StatusOr<Response> Call(const Message& request, const absl::Status& not_found = {}) const {
     Response response;
-    const absl::Status status = Run(request, [&response](const Message& result) {
+    const auto keep = [&response](const Message& result) {
       response.CopyFrom(result);
       return absl::OkStatus();
-    });
-    if (status.ok()) return response;
-    return absl::IsNotFound(status) && !not_found.ok() ? not_found : status;
+    };
+    RETURN_IF_ERROR(Run(request, keep, not_found));
+    return response;
+  }
+
+  // The same without the response.
+  absl::Status Do(const Message& request, const absl::Status& not_found = {}) const {
+    return Run(
+        request, [](const Message&) { return absl::OkStatus(); }, not_found);
   }
 
   // The same for any number of responses.
-  absl::Status Run(const Message& request, Emit emit) const;
+  absl::Status Run(const Message& request, Emit emit, const absl::Status& not_found = {}) const;
 };
+
+// Sends the error as JSON, with these further members.
+void SendError(const absl::Status& status, Value body, s3::Response& response);
 
 // Gives an error with the code `from` that of `to`, and keeps its message.
 absl::Status Recode(const absl::Status& status, absl::StatusCode from, const s3::ErrorCode& to);
 
-template <typename Names>
-Value ListOf(const Names& names) {
-  Value list = Value::array();
-  for (const std::string& name : names) list.push_back(name);
-  return list;
-}
-
-// The handlers of the routes in routes.cc. Each returns the body of its response, not yet encrypted.
+// The handlers of the routes in admin_api.cc. Each returns the body of its response, not yet encrypted.
 
 using Body = absl::StatusOr<std::string>;
 
-// kms.cc
-Body CreateKmsKey(Exchange& exchange);
-Body ListKmsKeys(Exchange& exchange);
-Body DescribeKmsKey(Exchange& exchange);
-Body DescribeKms(Exchange& exchange);
+inline Body NoBody(const absl::Status& status) { return status.ok() ? Body("") : status; }
 
 // users.cc
 Body AddUser(Exchange& exchange);
@@ -86,11 +92,6 @@ Body UpdateGroupMembers(Exchange& exchange);
 Body DescribeGroup(Exchange& exchange);
 Body ListGroups(Exchange& exchange);
 Body SetGroupStatus(Exchange& exchange);
-// NoSuchUser.
-absl::StatusOr<api::User> ReadUser(const Exchange& exchange, const std::string& name);
-absl::StatusOr<api::ListUsersResponse> ReadUsers(const Exchange& exchange);
-
-// policies.cc
 Body AddPolicy(Exchange& exchange);
 Body RemovePolicy(Exchange& exchange);
 Body DescribePolicy(Exchange& exchange);
@@ -100,16 +101,10 @@ Body DetachPolicies(Exchange& exchange);
 Body ReplacePolicies(Exchange& exchange);
 Body ListPolicyEntities(Exchange& exchange);
 Body ListLdapPolicyEntities(Exchange& exchange);
-
-// ldap.cc
 Body RevokeLdapSessions(Exchange& exchange);
-
-// idp_config.cc
-Body AddIdp(Exchange& exchange);
-Body UpdateIdp(Exchange& exchange);
-Body RemoveIdp(Exchange& exchange);
-Body ListIdps(Exchange& exchange);
-Body DescribeIdp(Exchange& exchange);
+// NoSuchUser.
+absl::StatusOr<api::User> ReadUser(const Exchange& exchange, const std::string& name);
+absl::StatusOr<api::ListUsersResponse> ReadUsers(const Exchange& exchange);
 
 // service_accounts.cc
 Body AddServiceAccount(Exchange& exchange);
@@ -126,9 +121,6 @@ Body SetRemoteTarget(Exchange& exchange);
 Body ListRemoteTargets(Exchange& exchange);
 Body RemoveRemoteTarget(Exchange& exchange);
 
-// usage.cc
-Body DescribeUsage(Exchange& exchange);
-
 // config.cc
 Body GetConfig(Exchange& exchange);
 Body SetConfig(Exchange& exchange);
@@ -137,10 +129,15 @@ Body ExportConfig(Exchange& exchange);
 Body ImportConfig(Exchange& exchange);
 Body DescribeConfigKeys(Exchange& exchange);
 Body RestartService(Exchange& exchange);
-
-// streams.cc. They write the response themselves.
-Body StreamTrace(Exchange& exchange);
-Body StreamLog(Exchange& exchange);
+Body AddIdp(Exchange& exchange);
+Body UpdateIdp(Exchange& exchange);
+Body RemoveIdp(Exchange& exchange);
+Body ListIdps(Exchange& exchange);
+Body DescribeIdp(Exchange& exchange);
+Body CreateKmsKey(Exchange& exchange);
+Body ListKmsKeys(Exchange& exchange);
+Body DescribeKmsKey(Exchange& exchange);
+Body DescribeKms(Exchange& exchange);
 
 // store.cc
 Body SetBucketQuota(Exchange& exchange);
@@ -149,6 +146,10 @@ Body DescribeStore(Exchange& exchange);
 Body ExportArchive(Exchange& exchange);
 Body ExportBuckets(Exchange& exchange);
 Body ImportArchive(Exchange& exchange);
+Body DescribeUsage(Exchange& exchange);
+// These two write the response themselves.
+Body StreamTrace(Exchange& exchange);
+Body StreamLog(Exchange& exchange);
 
 // The errors of MinIO's admin API. Clients compare the codes, and some of the messages.
 

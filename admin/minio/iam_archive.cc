@@ -7,7 +7,6 @@
 #include <array>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -295,15 +294,6 @@ class ArchiveWriter {
   ExportedArchive result_;
 };
 
-}  // namespace
-
-ExportedArchive ArchiveOfIdentities(const api::Identities& identities, absl::string_view root_user,
-                                    absl::Time now) {
-  return ArchiveWriter(identities, root_user, now).Write();
-}
-
-namespace {
-
 constexpr absl::string_view kMinioBuiltInPolicies[] = {"consoleAdmin", "diagnostics", "readonly",
                                                        "readwrite", "writeonly"};
 constexpr char kOfProvider[] = "it may belong to an OpenID provider";
@@ -557,13 +547,12 @@ class ArchiveReader {
   absl::Status AddGroupMapping(const std::string& name, const Value& entry) {
     if (IsDn(name) && !groups_.contains(name)) return AddLdapMapping(name, /*group=*/true, entry);
     if (groups_.contains(name)) return Attach(name, entry, *groups_[name]->mutable_policies());
-    if (Fields(entry).Text("policy").empty()) return absl::OkStatus();
-    return Omit("group", name, absl::StrCat("it has policies, but is no group; ", kOfProvider));
+    return OmitMapping(name, entry, "group");
   }
 
-  absl::Status OmitMapping(const std::string& name, const Value& entry) {
+  absl::Status OmitMapping(const std::string& name, const Value& entry, const char* kind = "user") {
     if (Fields(entry).Text("policy").empty()) return absl::OkStatus();
-    return Omit("user", name, absl::StrCat("it has policies, but is no user; ", kOfProvider));
+    return Omit(kind, name, absl::StrCat("it has policies, but is no ", kind, "; ", kOfProvider));
   }
 
   const ArchiveFiles& files_;
@@ -578,15 +567,6 @@ class ArchiveReader {
   std::map<std::string, api::Identities::Group*> groups_;
 };
 
-}  // namespace
-
-absl::StatusOr<ArchiveIdentities> IdentitiesOfArchive(const ArchiveFiles& files,
-                                                      absl::string_view root_user) {
-  return ArchiveReader(files, root_user).Read();
-}
-
-namespace {
-
 constexpr absl::string_view kAssetPrefix = "iam-assets/";
 constexpr absl::string_view kAssetSuffix = ".json";
 constexpr zip_int64_t kZipEntriesMax = 1000;
@@ -600,16 +580,6 @@ absl::Status DamagedArchive(absl::string_view why) {
 
 absl::Status ArchiveTooLarge(size_t bytes_max) {
   return DamagedArchive(absl::StrCat("it holds more than ", bytes_max >> 20, " MiB"));
-}
-
-// Null if it fails. The result has a reference of its own to `source`.
-Zip OpenZip(const ZipSource& source) {
-  Zip zip(source == nullptr
-              ? nullptr
-              : zip_open_from_source(source.get(), ZIP_RDONLY | ZIP_CHECKCONS, nullptr),
-          zip_discard);
-  if (zip != nullptr) zip_source_keep(source.get());
-  return zip;
 }
 
 // Reads to the end, where the library verifies the checksum. The declared size is not trusted.
@@ -631,14 +601,28 @@ absl::StatusOr<std::string> ReadZipEntry(zip_t* zip, zip_int64_t index, size_t b
 
 }  // namespace
 
+ExportedArchive ArchiveOfIdentities(const api::Identities& identities, absl::string_view root_user,
+                                    absl::Time now) {
+  return ArchiveWriter(identities, root_user, now).Write();
+}
+
+absl::StatusOr<ArchiveIdentities> IdentitiesOfArchive(const ArchiveFiles& files,
+                                                      absl::string_view root_user) {
+  return ArchiveReader(files, root_user).Read();
+}
+
 absl::StatusOr<ArchiveFiles> UnzipFiles(absl::string_view zip, absl::string_view prefix,
                                         absl::string_view suffix, int64_t entries_max,
                                         size_t bytes_max) {
   if (zip.size() > bytes_max) return ArchiveTooLarge(bytes_max);
   const ZipSource source(zip_source_buffer_create(zip.data(), zip.size(), 0, nullptr),
                          zip_source_free);
-  const Zip archive = OpenZip(source);
+  const Zip archive(source == nullptr
+                        ? nullptr
+                        : zip_open_from_source(source.get(), ZIP_RDONLY | ZIP_CHECKCONS, nullptr),
+                    zip_discard);
   if (archive == nullptr) return DamagedArchive("it is not a ZIP file, or it is incomplete");
+  zip_source_keep(source.get());  // the archive has taken one reference
   const zip_int64_t count = zip_get_num_entries(archive.get(), 0);
   if (count > entries_max) return DamagedArchive("it has too many files");
   ArchiveFiles files;

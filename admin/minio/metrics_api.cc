@@ -15,6 +15,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "admin/minio/handlers.h"
 #include "admin/minio/json_fields.h"
 #include "admin/minio/metrics_names.h"
 #include "admin/service.h"
@@ -189,23 +190,15 @@ void MetricsApi::Stop() {
 }
 
 void MetricsApi::Handle(const s3::Request& request, s3::Response& response) {
-  Requester requester = RequesterOf(request, s3::RequestRecord::Origin::kAdminHttp,
-                                    service_.router().NextRequestId());
-  response.AddHeader("Server", "Ballast");
-  response.AddHeader("x-amz-request-id", requester.request_id);
+  Requester requester = BeginHttpCall(service_, request, response);
   response.AddHeader("Cache-Control", "no-store");
   const absl::Status status = Respond(request, requester, response);
   if (status.ok() || response.begun()) return;
-  const s3::S3Error error = HttpErrorOf(status);
-  if (error.http_status == 403) {
+  if (HttpErrorOf(status).http_status == 403) {
     service_.Audit(requester, "AdminRequest", std::string(s3::SplitTarget(request.target).path),
                    absl::ZeroDuration(), status);
   }
-  response.AddHeader("Content-Type", "application/json");
-  response
-      .Send(error.http_status,
-            TextOf({{"Code", error.name}, {"Message", std::string(status.message())}}))
-      .IgnoreError();
+  SendError(status, Value::object(), response);
 }
 
 absl::Status MetricsApi::Respond(const s3::Request& request, Requester& requester,

@@ -238,6 +238,17 @@ metrics::Labels LabelsFor(const SeriesRule& rule, bool v2, const SeriesKey& key,
   return labels;
 }
 
+constexpr size_t kAuthorizationBytesMax = 4096;
+constexpr absl::string_view kBearerScheme = "Bearer ";
+
+// Null if it is malformed.
+Value DecodeTokenPart(absl::string_view part) {
+  std::string text;
+  if (!absl::WebSafeBase64Unescape(part, &text)) return nullptr;
+  const auto value = ParseJson(text);
+  return value.ok() ? *value : Value();
+}
+
 }  // namespace
 
 std::optional<MetricsPage> FindMetricsPage(absl::string_view path) {
@@ -281,21 +292,6 @@ metrics::Samples TranslateMetrics(const metrics::Samples& own, const MetricsPage
   }
   return result;
 }
-
-namespace {
-
-constexpr size_t kAuthorizationBytesMax = 4096;
-constexpr absl::string_view kBearerScheme = "Bearer ";
-
-// Null if it is malformed.
-Value DecodeTokenPart(absl::string_view part) {
-  std::string text;
-  if (!absl::WebSafeBase64Unescape(part, &text)) return nullptr;
-  const auto value = ParseJson(text);
-  return value.ok() ? *value : Value();
-}
-
-}  // namespace
 
 std::optional<MetricsToken> MetricsToken::Parse(absl::string_view authorization, absl::Time now) {
   if (authorization.size() > kAuthorizationBytesMax ||

@@ -93,7 +93,7 @@ absl::Status ChangeDestination(const Exchange& exchange, const std::string& name
   api::SetDestinationRequest request;
   request.set_name(name);
   *request.mutable_settings() = settings;
-  return exchange.Call<api::DestinationResponse>(request).status();
+  return exchange.Do(request);
 }
 
 // The parameters say which fields have changed.
@@ -145,7 +145,7 @@ absl::StatusOr<std::string> CreateRemoteTarget(const Exchange& exchange, RemoteT
       absl::StrCat("mc-", absl::Hex(static_cast<uint32_t>(MakeSeed()), absl::kZeroPad8)));
   define.set_temporary(true);
   *define.mutable_settings() = wanted.settings;
-  RETURN_IF_ERROR(exchange.Call<api::DestinationResponse>(define).status());
+  RETURN_IF_ERROR(exchange.Do(define));
   api::AddReplicationRequest bind;
   bind.set_bucket(exchange.Parameter("bucket"));
   bind.set_destination(define.name());
@@ -155,7 +155,7 @@ absl::StatusOr<std::string> CreateRemoteTarget(const Exchange& exchange, RemoteT
   if (bound.ok() && !bound->targets().empty()) return bound->targets(0).arn();
   api::RemoveDestinationRequest undo;
   undo.set_name(define.name());
-  exchange.Call<api::RemoveDestinationResponse>(undo).status().IgnoreError();
+  exchange.Do(undo).IgnoreError();
   return bound.ok() ? absl::AbortedError("the target was removed meanwhile") : bound.status();
 }
 
@@ -216,9 +216,7 @@ Body RemoveRemoteTarget(Exchange& exchange) {
   request.set_destination(binding.destination());
   request.set_remote_bucket(binding.remote_bucket());
   request.set_only_unused(true);
-  RETURN_IF_ERROR(Recode(exchange.Call<api::RemoveReplicationResponse>(request).status(),
-                         absl::StatusCode::kFailedPrecondition, kRemoteInUse));
-  return "";
+  return NoBody(Recode(exchange.Do(request), absl::StatusCode::kFailedPrecondition, kRemoteInUse));
 }
 
 }  // namespace ballast::admin::minio

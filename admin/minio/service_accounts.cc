@@ -12,7 +12,6 @@
 #include "admin/minio/json_fields.h"
 #include "catalog/policy/grants.h"
 #include "common/base/status_macros.h"
-#include "protos/admin_identities.pb.h"
 #include "protos/admin_ldap.pb.h"
 #include "protos/admin_s3.pb.h"
 #include "s3/auth/sessions.h"
@@ -269,16 +268,14 @@ Body UpdateServiceAccount(Exchange& exchange) {
   RETURN_IF_ERROR(fields.status());
   ASSIGN_OR_RETURN(const api::AccessKey key, ReadServiceAccount(exchange));
   request.set_id(key.id());
-  RETURN_IF_ERROR(exchange.Call<api::AccessKey>(request, NoSuchServiceAccount()).status());
-  return "";
+  return NoBody(exchange.Do(request, NoSuchServiceAccount()));
 }
 
 Body RemoveServiceAccount(Exchange& exchange) {
   ASSIGN_OR_RETURN(const api::AccessKey key, ReadServiceAccount(exchange));
   api::RemoveKeyRequest request;
   request.set_id(key.id());
-  RETURN_IF_ERROR(exchange.Call<api::RemoveKeyResponse>(request, NoSuchServiceAccount()).status());
-  return "";
+  return NoBody(exchange.Do(request, NoSuchServiceAccount()));
 }
 
 Body DescribeServiceAccount(Exchange& exchange) {

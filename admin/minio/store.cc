@@ -118,8 +118,7 @@ Body SetBucketQuota(Exchange& exchange) {
   RETURN_IF_ERROR(fields.status());
   if (!type.empty() && type != "hard")
     return s3::MakeError(kInvalidParameter, "'quotatype' must be hard");
-  RETURN_IF_ERROR(exchange.Call<api::Bucket>(request, NoSuchBucket()).status());
-  return "";
+  return NoBody(exchange.Do(request, NoSuchBucket()));
 }
 
 Body GetBucketQuota(Exchange& exchange) {

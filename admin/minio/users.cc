@@ -32,7 +32,7 @@ Value InfoOf(const api::User& user) {
   Value info = {{"status", StatusText(user.disabled())},
                 {"updatedAt", TimeText(user.created_unix_ms())}};
   if (!user.policies().empty()) info["policyName"] = absl::StrJoin(user.policies(), ",");
-  if (!user.groups().empty()) info["memberOf"] = ListOf(user.groups());
+  if (!user.groups().empty()) info["memberOf"] = user.groups();
   return info;
 }
 
@@ -63,7 +63,7 @@ Body AddUser(Exchange& exchange) {
   if (create.secret().empty()) return s3::MakeError(kInvalidParameter, "'secretKey' is required");
   absl::Status not_created;
   if (!ReadUser(exchange, create.name()).ok()) {
-    not_created = exchange.Call<api::User>(create).status();
+    not_created = exchange.Do(create);
     if (not_created.ok()) return "";
     // Another request may have created the user meanwhile.
     if (!absl::IsAlreadyExists(not_created)) return not_created;
@@ -72,9 +72,8 @@ Body AddUser(Exchange& exchange) {
   update.set_name(create.name());
   update.set_secret(create.secret());
   if (disabled.has_value()) update.set_disabled(*disabled);
-  RETURN_IF_ERROR(Recode(exchange.Call<api::User>(update, not_created).status(),
-                         absl::StatusCode::kAlreadyExists, kIdTaken));
-  return "";
+  return NoBody(
+      Recode(exchange.Do(update, not_created), absl::StatusCode::kAlreadyExists, kIdTaken));
 }
 
 Body ChangeOwnSecret(Exchange& exchange) {
@@ -84,8 +83,7 @@ Body ChangeOwnSecret(Exchange& exchange) {
   request.set_id(exchange.requester.access_key_id);
   request.set_secret(fields.Text("secretKey"));
   RETURN_IF_ERROR(fields.status());
-  RETURN_IF_ERROR(exchange.Call<api::AccessKey>(request, NoSuchUser()).status());
-  return "";
+  return NoBody(exchange.Do(request, NoSuchUser()));
 }
 
 Body RemoveUser(Exchange& exchange) {
@@ -93,8 +91,7 @@ Body RemoveUser(Exchange& exchange) {
   request.set_name(exchange.Parameter("accessKey"));
   if (request.name() == exchange.requester.account)
     return s3::MakeError(kInvalidParameter, "users cannot remove themselves");
-  RETURN_IF_ERROR(exchange.Call<api::RemoveUserResponse>(request, NoSuchUser()).status());
-  return "";
+  return NoBody(exchange.Do(request, NoSuchUser()));
 }
 
 Body SetUserStatus(Exchange& exchange) {
@@ -104,8 +101,7 @@ Body SetUserStatus(Exchange& exchange) {
   request.set_disabled(disabled);
   if (request.name() == exchange.requester.account)
     return s3::MakeError(kInvalidParameter, "users cannot enable or disable themselves");
-  RETURN_IF_ERROR(exchange.Call<api::User>(request, NoSuchUser()).status());
-  return "";
+  return NoBody(exchange.Do(request, NoSuchUser()));
 }
 
 Body DescribeUser(Exchange& exchange) {
@@ -130,10 +126,8 @@ Body UpdateGroupMembers(Exchange& exchange) {
   if (removes && members.empty()) {
     api::RemoveUserGroupRequest request;
     request.set_name(name);
-    RETURN_IF_ERROR(
-        Recode(exchange.Call<api::RemoveUserGroupResponse>(request, NoSuchGroup()).status(),
-               absl::StatusCode::kFailedPrecondition, kGroupNotEmpty));
-    return "";
+    return NoBody(Recode(exchange.Do(request, NoSuchGroup()), absl::StatusCode::kFailedPrecondition,
+                         kGroupNotEmpty));
   }
   if (removes) RETURN_IF_ERROR(ReadGroup(exchange, name).status());
   api::PutUserGroupRequest request;
@@ -141,15 +135,14 @@ Body UpdateGroupMembers(Exchange& exchange) {
   request.set_create(!removes);
   (removes ? request.mutable_remove_members() : request.mutable_add_members())
       ->Assign(members.begin(), members.end());
-  RETURN_IF_ERROR(exchange.Call<api::PutUserGroupResponse>(request, NoSuchUser()).status());
-  return "";
+  return NoBody(exchange.Do(request, NoSuchUser()));
 }
 
 Body DescribeGroup(Exchange& exchange) {
   ASSIGN_OR_RETURN(const api::UserGroup group, ReadGroup(exchange, exchange.Parameter("group")));
   return TextOf({{"name", group.name()},
                  {"status", StatusText(group.disabled())},
-                 {"members", ListOf(group.members())},
+                 {"members", group.members()},
                  {"policy", absl::StrJoin(group.policies(), ",")},
                  {"updatedAt", TimeText(group.created_unix_ms())}});
 }
@@ -167,8 +160,7 @@ Body SetGroupStatus(Exchange& exchange) {
   api::PutUserGroupRequest request;
   request.set_name(exchange.Parameter("group"));
   request.set_disabled(disabled);
-  RETURN_IF_ERROR(exchange.Call<api::PutUserGroupResponse>(request, NoSuchGroup()).status());
-  return "";
+  return NoBody(exchange.Do(request, NoSuchGroup()));
 }
 
 namespace {
@@ -180,7 +172,7 @@ std::string NowText() { return TimeText(absl::ToUnixMillis(RealClock().WallNow()
 using LdapMappings = std::map<std::string, api::LdapMapping>;  // by MappingName
 
 Value LdapGroupEntity(const api::LdapMapping& mapping) {
-  return {{"group", mapping.dn()}, {"policies", ListOf(mapping.policies())}};
+  return {{"group", mapping.dn()}, {"policies", mapping.policies()}};
 }
 
 void AddLdapUserEntities(const api::ListLdapPoliciesRequest& request,
@@ -199,7 +191,7 @@ void AddLdapUserEntities(const api::ListLdapPoliciesRequest& request,
   for (auto& [name, user] : users) {
     if (const auto own = mappings.find(name); own != mappings.end()) {
       user["user"] = own->second.dn();
-      user["policies"] = ListOf(own->second.policies());
+      user["policies"] = own->second.policies();
     } else if (!user.contains("memberOfMappings")) {
       continue;
     }
@@ -212,7 +204,7 @@ absl::StatusOr<api::AttachPoliciesResponse> ChangeLdapPolicies(
   for (const std::string& name : change.attach()) {
     api::GetNamedPolicyRequest policy;
     policy.set_name(name);
-    RETURN_IF_ERROR(exchange.Call<api::NamedPolicy>(policy, NoSuchPolicy()).status());
+    RETURN_IF_ERROR(exchange.Do(policy, NoSuchPolicy()));
   }
   api::AttachLdapPoliciesRequest request;
   change.has_group() ? request.set_group(change.group()) : request.set_user(change.user());
@@ -284,7 +276,7 @@ Body AttachOrDetach(const Exchange& exchange, bool attach) {
       ->Assign(names.begin(), names.end());
   ASSIGN_OR_RETURN(const auto changed, ChangePolicies(exchange, user, group, std::move(request)));
   return TextOf({{attach ? "policiesAttached" : "policiesDetached",
-                  ListOf(attach ? changed.attached() : changed.detached())},
+                  attach ? changed.attached() : changed.detached()},
                  {"updatedAt", NowText()}});
 }
 
@@ -314,15 +306,13 @@ Body AddPolicy(Exchange& exchange) {
   api::PutNamedPolicyRequest request;
   request.set_name(exchange.Parameter("name"));
   request.set_policy(policy == *given ? exchange.body : TextOf(policy));
-  RETURN_IF_ERROR(Recode(exchange.Call<api::NamedPolicy>(request).status(),
-                         absl::StatusCode::kInvalidArgument, kMalformedPolicy));
-  return "";
+  return NoBody(Recode(exchange.Do(request), absl::StatusCode::kInvalidArgument, kMalformedPolicy));
 }
 
 Body RemovePolicy(Exchange& exchange) {
   api::RemoveNamedPolicyRequest request;
   request.set_name(exchange.Parameter("name"));
-  const absl::Status status = exchange.Call<api::RemoveNamedPolicyResponse>(request).status();
+  const absl::Status status = exchange.Do(request);
   if (status.ok() || absl::IsNotFound(status)) return "";
   return Recode(status, absl::StatusCode::kFailedPrecondition, kPolicyInUse);
 }
@@ -360,10 +350,9 @@ Body ReplacePolicies(Exchange& exchange) {
   request.set_detach_others(true);
   for (const std::string& name : SplitNames(exchange.query.Get("policyName")))
     request.add_attach(name);
-  RETURN_IF_ERROR(
+  return NoBody(
       ChangePolicies(exchange, is_group ? "" : holder, is_group ? holder : "", std::move(request))
           .status());
-  return "";
 }
 
 Body ListPolicyEntities(Exchange& exchange) {
@@ -388,14 +377,14 @@ Body ListPolicyEntities(Exchange& exchange) {
   for (const api::UserGroup& group : groups.groups()) {
     if (group.policies().empty()) continue;
     add_holder("groups", group);
-    by_group[group.name()] = {{"group", group.name()}, {"policies", ListOf(group.policies())}};
+    by_group[group.name()] = {{"group", group.name()}, {"policies", group.policies()}};
     if (wanted_groups.contains(group.name()))
       result["groupMappings"].push_back(by_group[group.name()]);
   }
   for (const api::User& user : users.users()) {
     add_holder("users", user);
     if (!wanted_users.contains(user.name())) continue;
-    Value mapping = {{"user", user.name()}, {"policies", ListOf(user.policies())}};
+    Value mapping = {{"user", user.name()}, {"policies", user.policies()}};
     for (const std::string& group : user.groups()) {
       if (by_group.contains(group)) mapping["memberOfMappings"].push_back(by_group[group]);
     }
@@ -419,15 +408,13 @@ Body RevokeLdapSessions(Exchange& exchange) {
   if (exchange.path == "revoke-tokens/builtin" && !IsDn(request.user()) &&
       !request.user().starts_with("ldap$")) {
     request.clear_user();  // matches nobody, so that only the caller's right is checked
-    const absl::Status checked = exchange.Call<api::EndLdapSessionsResponse>(request).status();
+    const absl::Status checked = exchange.Do(request);
     if (!absl::IsNotFound(checked)) RETURN_IF_ERROR(checked);
     return s3::MakeError(kInvalidParameter,
                          "name a directory user by DN; for any other, disable the key or the user, "
                          "which ends their sessions");
   }
-  RETURN_IF_ERROR(Recode(exchange.Call<api::EndLdapSessionsResponse>(request).status(),
-                         absl::StatusCode::kNotFound, kUnknownUser));
-  return "";
+  return NoBody(Recode(exchange.Do(request), absl::StatusCode::kNotFound, kUnknownUser));
 }
 
 }  // namespace ballast::admin::minio

@@ -9,9 +9,7 @@
 
 #include <array>
 #include <atomic>
-#include <thread>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "admin/contract.h"

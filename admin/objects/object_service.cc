@@ -97,35 +97,6 @@ struct S3Equivalent {
   bool names_bucket = false;  // a signed call always does
 };
 
-// One call of the service Objects: who makes it, and its way through the S3 router.
-class ObjectCall {
- public:
-  ObjectCall(client::Client& client_in, s3::Router& router_in, BlockingCall& rpc_in,
-             ObjectCallSummary& summary_in)
-      : client(client_in), router(router_in), rpc(rpc_in), summary(summary_in) {}
-
-  // Needs only the call's metadata, and must come first.
-  absl::Status Authenticate();
-  bool is_signed() const { return caller_.has_value(); }
-
-  // Takes the request's key, prefix or bucket, which must be the signed one and not reserved.
-  absl::Status SetSubject(const std::string& subject);
-  const s3::ObjectName& name() const { return name_; }
-
-  // Runs `handler` if the caller may perform the summary's operation on the subject.
-  absl::Status Serve(S3Equivalent equivalent, std::function<absl::Status(s3::Call&)> handler);
-
-  client::Client& client;
-  s3::Router& router;
-  BlockingCall& rpc;
-  ObjectCallSummary& summary;
-  s3::AdmissionTicket ticket{router.admission(), [this] { return rpc.cancel().cancelled(); }};
-
- private:
-  std::optional<s3::Caller> caller_;
-  s3::ObjectName name_;
-};
-
 constexpr char kSubjectMetadata[] = "ballast-subject";
 
 absl::StatusOr<s3::Caller> VerifySignature(BlockingCall& rpc, s3::Rights& rights, absl::Time now) {
@@ -161,79 +132,104 @@ absl::StatusOr<s3::Caller> VerifySignature(BlockingCall& rpc, s3::Rights& rights
   return caller;
 }
 
-absl::Status ObjectCall::Authenticate() {
-  if (!IsSignedCall(rpc.context())) {
-    if (CallerOf(rpc.context()).role == Role::kNone) {
-      return absl::PermissionDeniedError("the caller's certificate is no longer accepted");
+// One call of the service Objects: who makes it, and its way through the S3 router.
+class ObjectCall {
+ public:
+  ObjectCall(client::Client& client_in, s3::Router& router_in, BlockingCall& rpc_in,
+             ObjectCallSummary& summary_in)
+      : client(client_in), router(router_in), rpc(rpc_in), summary(summary_in) {}
+
+  // Needs only the call's metadata, and must come first.
+  absl::Status Authenticate() {
+    if (!IsSignedCall(rpc.context())) {
+      if (CallerOf(rpc.context()).role == Role::kNone) {
+        return absl::PermissionDeniedError("the caller's certificate is no longer accepted");
+      }
+      summary.principal.account = s3::iam::kStoreAccount;
+      return absl::OkStatus();
     }
-    summary.principal.account = s3::iam::kStoreAccount;
+    summary.requester.account.clear();
+    const absl::Time now = RealClock().WallNow();
+    ASSIGN_OR_RETURN(caller_, VerifySignature(rpc, router.rights(), now));
+    summary.requester.access_key_id = caller_->access_key_id;
+    ASSIGN_OR_RETURN(summary.principal,
+                     router.rights().Identify(caller_->access_key_id, caller_->session_token, now));
+    summary.requester.account = summary.principal.account;
+    AdmitSignedCall(rpc.context());
     return absl::OkStatus();
   }
-  summary.account.clear();
-  const absl::Time now = RealClock().WallNow();
-  ASSIGN_OR_RETURN(caller_, VerifySignature(rpc, router.rights(), now));
-  summary.access_key_id = caller_->access_key_id;
-  ASSIGN_OR_RETURN(summary.principal,
-                   router.rights().Identify(caller_->access_key_id, caller_->session_token, now));
-  summary.account = summary.principal.account;
-  AdmitSignedCall(rpc.context());
-  return absl::OkStatus();
-}
 
-absl::Status ObjectCall::SetSubject(const std::string& subject) {
-  summary.key = subject;
-  if (is_signed() && absl::BytesToHexString(s3::Sha256(subject)) != rpc.Header(kSubjectMetadata)) {
-    return s3::MakeError(
-        s3::kSignatureDoesNotMatch,
-        "ballast-subject is not the SHA-256 of the request's key, prefix or bucket");
-  }
-  // The client here has a node's rights, which no caller gets through this service.
-  if (IsReservedKey(subject)) {
-    return absl::PermissionDeniedError(
-        absl::StrCat("keys below ", kReservedPrefix, " are the store's own"));
-  }
-  if (summary.operation == "CreateBucket") {
-    name_.bucket = subject;
+  bool is_signed() const { return caller_.has_value(); }
+
+  // Takes the request's key, prefix or bucket, which must be the signed one and not reserved.
+  absl::Status SetSubject(const std::string& subject) {
+    summary.key = subject;
+    if (is_signed() &&
+        absl::BytesToHexString(s3::Sha256(subject)) != rpc.Header(kSubjectMetadata)) {
+      return s3::MakeError(
+          s3::kSignatureDoesNotMatch,
+          "ballast-subject is not the SHA-256 of the request's key, prefix or bucket");
+    }
+    // The client here has a node's rights, which no caller gets through this service.
+    if (IsReservedKey(subject)) {
+      return absl::PermissionDeniedError(
+          absl::StrCat("keys below ", kReservedPrefix, " are the store's own"));
+    }
+    if (summary.operation == "CreateBucket") {
+      name_.bucket = subject;
+      return absl::OkStatus();
+    }
+    const std::pair<std::string, std::string> parts =
+        absl::StrSplit(subject, absl::MaxSplits('/', 1));
+    const bool lists = summary.operation == "ListObjectsV2";
+    name_ = {parts.first, lists ? "" : parts.second};
+    if (is_signed() && (lists ? !absl::StrContains(subject, '/') : name_.key.empty())) {
+      return InvalidArgument(lists ? "with an access key, the prefix must start with BUCKET/"
+                                   : "with an access key, the key must be BUCKET/KEY");
+    }
     return absl::OkStatus();
   }
-  const std::pair<std::string, std::string> parts =
-      absl::StrSplit(subject, absl::MaxSplits('/', 1));
-  const bool lists = summary.operation == "ListObjectsV2";
-  name_ = {parts.first, lists ? "" : parts.second};
-  if (is_signed() && (lists ? !absl::StrContains(subject, '/') : name_.key.empty())) {
-    return InvalidArgument(lists ? "with an access key, the prefix must start with BUCKET/"
-                                 : "with an access key, the key must be BUCKET/KEY");
-  }
-  return absl::OkStatus();
-}
 
-absl::Status ObjectCall::Serve(S3Equivalent equivalent,
-                               std::function<absl::Status(s3::Call&)> handler) {
-  // These are for the conditions of policies.
-  for (const auto& [key, value] : rpc.context().client_metadata()) {
-    const s3::HeaderField header{{key.data(), key.size()}, {value.data(), value.size()}};
-    if (absl::c_linear_search(s3::kForwardingHeaders, header.name))
-      equivalent.headers.push_back(header);
+  const s3::ObjectName& name() const { return name_; }
+
+  // Runs `handler` if the caller may perform the summary's operation on the subject.
+  absl::Status Serve(S3Equivalent equivalent, std::function<absl::Status(s3::Call&)> handler) {
+    // These are for the conditions of policies.
+    for (const auto& [key, value] : rpc.context().client_metadata()) {
+      const s3::HeaderField header{{key.data(), key.size()}, {value.data(), value.size()}};
+      if (absl::c_linear_search(s3::kForwardingHeaders, header.name))
+        equivalent.headers.push_back(header);
+    }
+    const std::string agent = rpc.Header("user-agent");
+    equivalent.headers.push_back({"user-agent", agent});
+    equivalent.headers.push_back({"authorization", "BALLAST1"});
+    return router.Delegate({.operation = summary.operation,
+                            .request_id = summary.requester.request_id,
+                            .request = {.method = summary.method,
+                                        .target = equivalent.query,
+                                        .headers = equivalent.headers,
+                                        .peer = summary.requester.peer,
+                                        .over_tls = IsTlsCall(rpc.context()),
+                                        .content_length = equivalent.body_bytes,
+                                        .body = equivalent.body},
+                            .name = name_,
+                            .caller = is_signed() ? &*caller_ : nullptr,
+                            .names_bucket = is_signed() || equivalent.names_bucket,
+                            .ticket = &ticket,
+                            .found_bucket = &summary.found_bucket},
+                           std::move(handler));
   }
-  const std::string agent = rpc.Header("user-agent");
-  equivalent.headers.push_back({"user-agent", agent});
-  equivalent.headers.push_back({"authorization", "BALLAST1"});
-  return router.Delegate({.operation = summary.operation,
-                          .request_id = summary.request_id,
-                          .request = {.method = summary.method,
-                                      .target = equivalent.query,
-                                      .headers = equivalent.headers,
-                                      .peer = summary.peer,
-                                      .over_tls = IsTlsCall(rpc.context()),
-                                      .content_length = equivalent.body_bytes,
-                                      .body = equivalent.body},
-                          .name = name_,
-                          .caller = is_signed() ? &*caller_ : nullptr,
-                          .names_bucket = is_signed() || equivalent.names_bucket,
-                          .ticket = &ticket,
-                          .found_bucket = &summary.found_bucket},
-                         std::move(handler));
-}
+
+  client::Client& client;
+  s3::Router& router;
+  BlockingCall& rpc;
+  ObjectCallSummary& summary;
+  s3::AdmissionTicket ticket{router.admission(), [this] { return rpc.cancel().cancelled(); }};
+
+ private:
+  std::optional<s3::Caller> caller_;
+  s3::ObjectName name_;
+};
 
 // Get, Stat and List.
 

@@ -8,13 +8,10 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "admin/objects/blocking_service.h"
+#include "admin/service.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/policy/evaluator.h"
 #include "client/public/client.h"
-
-namespace ballast::s3 {
-class Router;
-}  // namespace ballast::s3
 
 namespace ballast::gateway_rpc {
 
@@ -27,11 +24,7 @@ struct ObjectCallSummary {
   std::string key;
   uint64_t received_bytes = 0;
   uint64_t sent_bytes = 0;
-  std::string access_key_id = "";
-  // Set before the call. A signed call replaces the account.
-  std::string account = "";
-  std::string request_id = "";
-  std::string peer = "";
+  admin::Requester requester;  // set before the call; a signed call replaces its account and key
   // As in RequestRecord.
   s3::iam::Principal principal = {};
   s3::Bucket found_bucket = {};

@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "admin/contract.h"
+#include "admin/minio/handlers.h"
 #include "admin/objects/object_service.h"
 #include "admin/service.h"
 #include "catalog/config/overload.h"
@@ -104,19 +105,14 @@ admin::Requester RequesterOf(BlockingCall& call, s3::Router& router) {
 absl::Status HandleAndLogObjectCall(client::Client& client, s3::Router& router, BlockingCall& call,
                                     absl::FunctionRef<absl::Status()> await_turn) {
   const SteadyTime started = RealClock().SteadyNow();
-  ObjectCallSummary summary;
-  admin::Requester requester = RequesterOf(call, router);
-  summary.account = requester.account;
-  summary.request_id = requester.request_id;
-  summary.peer = requester.peer;
+  ObjectCallSummary summary{.requester = RequesterOf(call, router)};
   absl::Status status = HandleObjectCall(client, router, call, summary, await_turn);
   if (summary.operation.empty()) return status;
-  requester.account = summary.account;
-  requester.access_key_id = summary.access_key_id;
   const s3::S3Error error = status.ok() ? s3::S3Error{"", 200} : admin::HttpErrorOf(status);
   const std::pair<absl::string_view, absl::string_view> name =
       absl::StrSplit(summary.key, absl::MaxSplits('/', 1));
-  s3::RequestRecord record = admin::RecordOf(requester, RealClock().SteadyNow() - started, error);
+  s3::RequestRecord record =
+      admin::RecordOf(summary.requester, RealClock().SteadyNow() - started, error);
   record.method = summary.method;
   record.operation = summary.operation;
   record.bucket = name.first;
@@ -165,6 +161,19 @@ absl::Status HandleAdminCall(admin::Service& service, BlockingCall& call) {
       &call.cancel(), [&call](const admin::Message& response) { return call.Write(response); });
 }
 
+constexpr absl::Duration kDrainPoll = absl::Milliseconds(20);
+constexpr absl::Duration kDrainLoggedAfter = absl::Seconds(2);
+constexpr absl::Duration kLastResponsesGrace = absl::Seconds(2);
+constexpr absl::Duration kGraceAfterTimeout = absl::Milliseconds(200);
+
+std::vector<s3::Drainable*> ListPorts(s3::Endpoint& endpoint, Services& services,
+                                      s3::Drainable* console) {
+  std::vector<s3::Drainable*> ports = endpoint.drainables();
+  ports.push_back(&services.drainable());
+  if (console != nullptr) ports.push_back(console);
+  return ports;
+}
+
 }  // namespace
 
 Services::Services()
@@ -174,11 +183,12 @@ Services::Services()
 void Services::Start(client::Client& client, const std::vector<std::string>& controllers,
                      s3::Endpoint& endpoint, bool http, absl::Duration queue_deadline) {
   admin::Service& service = admin_.emplace(client, controllers, endpoint.router());
-  const admin::minio::AdminApi& minio = minio_api_.emplace(service, http);
-  http_handler_ = [&service, &minio, http](const s3::Request& request, s3::Response& response) {
+  const SteadyTime started = RealClock().SteadyNow();
+  http_handler_ = [&service, http, started](const s3::Request& request, s3::Response& response) {
     if (absl::StartsWith(request.target, admin::minio::kPathPrefix) ||
         absl::StartsWith(request.target, admin::minio::kKmsPathPrefix)) {
-      minio.Handle(request, response);
+      admin::minio::HandleRequest(service, http, RealClock().SteadyNow() - started, request,
+                                  response);
     } else {
       admin::HandleHttpRequest(service, http, request, response);
     }
@@ -228,23 +238,6 @@ void Services::Stop(absl::Duration grace) {
   replication_metrics_.reset();
   source_reporter_.reset();
 }
-
-namespace {
-
-constexpr absl::Duration kDrainPoll = absl::Milliseconds(20);
-constexpr absl::Duration kDrainLoggedAfter = absl::Seconds(2);
-constexpr absl::Duration kLastResponsesGrace = absl::Seconds(2);
-constexpr absl::Duration kGraceAfterTimeout = absl::Milliseconds(200);
-
-std::vector<s3::Drainable*> ListPorts(s3::Endpoint& endpoint, Services& services,
-                                      s3::Drainable* console) {
-  std::vector<s3::Drainable*> ports = endpoint.drainables();
-  ports.push_back(&services.drainable());
-  if (console != nullptr) ports.push_back(console);
-  return ports;
-}
-
-}  // namespace
 
 GracefulStop::GracefulStop(const s3::EndpointFlags& flags, s3::Endpoint& endpoint,
                            Services& services, s3::Drainable* console)

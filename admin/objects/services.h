@@ -14,7 +14,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "admin/copy_checker.h"
-#include "admin/minio/admin_api.h"
 #include "admin/minio/metrics_api.h"
 #include "admin/objects/blocking_service.h"
 #include "admin/service.h"
@@ -52,7 +51,6 @@ class Services {
   BlockingService admin_rpcs_;
   BlockingService object_rpcs_;
   std::optional<admin::Service> admin_;
-  std::optional<admin::minio::AdminApi> minio_api_;
   s3::Router::Handler http_handler_;
   std::optional<admin::minio::MetricsApi> minio_metrics_;
   s3::Router::Handler metrics_handler_;

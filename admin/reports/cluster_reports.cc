@@ -58,6 +58,39 @@ std::string ReplacementText(const v1::ListNodesResponse& cluster,
   return absl::StrJoin(parts, " and ");
 }
 
+// Empty if it waits for no data.
+std::string AwaitedData(const v1::Node& node, const RemovalEvidence& evidence) {
+  uint64_t bytes_left = 0;
+  std::string blocked;
+  for (const v1::ServerStatus& disk : client::ServersOfNode(node, evidence.servers)) {
+    const auto cost = evidence.costs.find(disk.server_id());
+    if (cost != evidence.costs.end() && cost->second.chunks_lost() > 0) {
+      return absl::StrCat("its disk ", disk.name(),
+                          ", which is down and has the last copy of some data; bring it back, or "
+                          "use --force to accept the loss of ",
+                          LostObjectsText(evidence.forced_cost));
+    }
+    if (disk.liveness() == v1::LIVENESS_DEAD) continue;
+    for (const v1::DrainState& drain : evidence.drains) {
+      if (drain.server_id() != disk.server_id()) continue;
+      bytes_left += drain.bytes_left();
+      if (drain.blocked().empty()) continue;
+      blocked = absl::StrCat("the data on ", disk.name(), ", which cannot move: ", drain.blocked());
+    }
+  }
+  if (!blocked.empty() || bytes_left == 0) return blocked;
+  return absl::StrCat(FormatBytes(bytes_left), " to move to other machines");
+}
+
+std::string AwaitedStep(const v1::Node& node, const RemovalEvidence& evidence) {
+  if (std::string data = AwaitedData(node, evidence); !data.empty() && !node.forced()) return data;
+  if (evidence.has_seat) return "other machines to take over its votes and metadata";
+  if (evidence.shards_migrate && !node.forced()) return "metadata to move between groups";
+  return client::ServersOfNode(node, evidence.servers).empty()
+             ? "its running requests to finish"
+             : "the other machines to confirm that they have its data and keys";
+}
+
 }  // namespace
 
 GroupsReport ReportMasterGroups(const v1::ListNodesResponse& cluster,
@@ -128,43 +161,6 @@ GroupsReport ReportMasterGroups(const v1::ListNodesResponse& cluster,
   report.set_settled(all_led && report.steps().empty() && count.present == count.wanted);
   return report;
 }
-
-namespace {
-
-// Empty if it waits for no data.
-std::string AwaitedData(const v1::Node& node, const RemovalEvidence& evidence) {
-  uint64_t bytes_left = 0;
-  std::string blocked;
-  for (const v1::ServerStatus& disk : client::ServersOfNode(node, evidence.servers)) {
-    const auto cost = evidence.costs.find(disk.server_id());
-    if (cost != evidence.costs.end() && cost->second.chunks_lost() > 0) {
-      return absl::StrCat("its disk ", disk.name(),
-                          ", which is down and has the last copy of some data; bring it back, or "
-                          "use --force to accept the loss of ",
-                          LostObjectsText(evidence.forced_cost));
-    }
-    if (disk.liveness() == v1::LIVENESS_DEAD) continue;
-    for (const v1::DrainState& drain : evidence.drains) {
-      if (drain.server_id() != disk.server_id()) continue;
-      bytes_left += drain.bytes_left();
-      if (drain.blocked().empty()) continue;
-      blocked = absl::StrCat("the data on ", disk.name(), ", which cannot move: ", drain.blocked());
-    }
-  }
-  if (!blocked.empty() || bytes_left == 0) return blocked;
-  return absl::StrCat(FormatBytes(bytes_left), " to move to other machines");
-}
-
-std::string AwaitedStep(const v1::Node& node, const RemovalEvidence& evidence) {
-  if (std::string data = AwaitedData(node, evidence); !data.empty() && !node.forced()) return data;
-  if (evidence.has_seat) return "other machines to take over its votes and metadata";
-  if (evidence.shards_migrate && !node.forced()) return "metadata to move between groups";
-  return client::ServersOfNode(node, evidence.servers).empty()
-             ? "its running requests to finish"
-             : "the other machines to confirm that they have its data and keys";
-}
-
-}  // namespace
 
 std::string LostObjectsText(const v1::CheckRemovalResponse& cost) {
   return absl::StrCat(cost.shards_unsettled() > 0 ? "at least " : "",

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/reports/replication_report.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <set>
 #include <vector>
@@ -13,6 +12,7 @@
 #include "absl/time/time.h"
 #include "admin/views.h"
 #include "catalog/config/integration_rules.h"
+#include "catalog/objects/object_facts.h"
 #include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "protos/findings.pb.h"
@@ -22,24 +22,18 @@ namespace {
 
 using v1::Finding;
 
-// In a form that `ballast rewind --to` accepts.
-std::string CompleteTimeText(uint64_t unix_ms) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ",
-                          absl::FromUnixMillis(static_cast<int64_t>(unix_ms)), absl::UTCTimeZone());
-}
-
 bool CopyDiffers(const api::ReplicationProgress& target) {
   return target.state() == "differs" || target.check().differing_keys() > 0;
 }
 
 template <typename Progress>
 std::string DescribeProgress(const Progress& progress, bool differs) {
-  std::string text =
-      progress.has_complete_unix_ms()
-          ? absl::StrCat("complete up to ", CompleteTimeText(progress.complete_unix_ms()))
-      : differs                     ? "not complete, because the copy differs or awaits a check"
-      : progress.failing_keys() > 0 ? "not complete while keys fail"
-                                    : "not complete until a first copy or a repair ends";
+  std::string text = progress.has_complete_unix_ms()
+                         ? absl::StrCat("complete up to ", s3::XmlDate(progress.complete_unix_ms()))
+                     : differs ? "not complete, because the copy differs or awaits a check"
+                     : progress.failing_keys() > 0
+                         ? "not complete while keys fail"
+                         : "not complete until a first copy or a repair ends";
   if (progress.pending_keys() > 0) {
     absl::StrAppend(&text, "; ", client::Quantity(progress.pending_keys(), "key", "keys"), " and ",
                     FormatBytes(progress.pending_bytes()), " pending");
@@ -50,17 +44,15 @@ std::string DescribeProgress(const Progress& progress, bool differs) {
 }
 
 std::string CopySourceText(const api::CopySource& source) {
-  return absl::StrCat(source.bucket().empty() ? "all buckets" : source.bucket(), " <- ",
-                      source.name(), source.bucket().empty() ? "" : "/", source.source_bucket(),
-                      ": ",
-                      source.has_complete_unix_ms()
-                          ? "complete up to " + CompleteTimeText(source.complete_unix_ms())
-                          : "not complete",
-                      source.partial() ? "; its rules leave out some objects" : "",
-                      source.state() == "ended" ? "; its rule was removed" : "",
-                      source.state() == "silent"
-                          ? "; no report since " + CompleteTimeText(source.reported_unix_ms())
-                          : "");
+  return absl::StrCat(
+      source.bucket().empty() ? "all buckets" : source.bucket(), " <- ", source.name(),
+      source.bucket().empty() ? "" : "/", source.source_bucket(), ": ",
+      source.has_complete_unix_ms() ? "complete up to " + s3::XmlDate(source.complete_unix_ms())
+                                    : "not complete",
+      source.partial() ? "; its rules leave out some objects" : "",
+      source.state() == "ended" ? "; its rule was removed" : "",
+      source.state() == "silent" ? "; no report since " + s3::XmlDate(source.reported_unix_ms())
+                                 : "");
 }
 
 // One for each store.
@@ -189,7 +181,7 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
   if (!behind.empty()) {
     warn(Finding::CODE_REPLICATION_BEHIND,
          absl::StrCat(subject(behind), " is complete only up to ",
-                      CompleteTimeText(behind.front()->complete_unix_ms())),
+                      s3::XmlDate(behind.front()->complete_unix_ms())),
          remedy);
   }
   if (!failing.empty()) {
@@ -243,7 +235,7 @@ std::string ProgressText(const api::SettingsProgress& settings) {
                                       : settings.state(),
                                   settings.error().empty() ? "" : ": ", settings.error());
   if (settings.description_state() == "complete") {
-    absl::StrAppend(&text, "; restorable up to ", CompleteTimeText(settings.description_unix_ms()));
+    absl::StrAppend(&text, "; restorable up to ", s3::XmlDate(settings.description_unix_ms()));
   } else if (!settings.description_state().empty()) {
     absl::StrAppend(&text, "; the description for a restore is ", settings.description_state(),
                     settings.description_error().empty() ? "" : ": ", settings.description_error());

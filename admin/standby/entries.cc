@@ -16,7 +16,6 @@
 #include "absl/strings/str_split.h"
 #include "admin/message_json.h"
 #include "admin/methods/identity/identity_transfer.h"
-#include "admin/methods/ldap/methods.h"
 #include "catalog/records/records.h"
 #include "catalog/records/unreadable_records.h"
 #include "client/master/cache_age.h"
@@ -40,6 +39,18 @@ bool DecodeBySource(const nlohmann::json& record, const char* field,
     if (!FromJson(other.value(), UnknownFields::kReject, items[other.key()]).ok()) return false;
   }
   return true;
+}
+
+constexpr char kEntryDirectory[] = "s3/standby/entries";
+
+// A bucket is closed by a promotion, unless a transfer replaces its entry first. An identity counts as the store's own.
+Entry InPlaceOfUnreadable(const EntryName& name, const std::string& source) {
+  if (name.kind == Kind::kMapping) return {.source = source, .conflicts = true};  // it may deny
+  if (name.kind != Kind::kBucket) return {.state = Entry::State::kPromoted};
+  api::BucketSettings closed;
+  closed.set_name(name.name);
+  closed.set_policy(s3::DenyAllBucketPolicy(name.name));
+  return {.source = source, .bucket = closed};
 }
 
 }  // namespace
@@ -112,22 +123,6 @@ std::optional<Entry> DecodeEntry(absl::string_view text) {
   return entry;
 }
 
-namespace {
-
-constexpr char kEntryDirectory[] = "s3/standby/entries";
-
-// A bucket is closed by a promotion, unless a transfer replaces its entry first. An identity counts as the store's own.
-Entry InPlaceOfUnreadable(const EntryName& name, const std::string& source) {
-  if (name.kind == Kind::kMapping) return {.source = source, .conflicts = true};  // it may deny
-  if (name.kind != Kind::kBucket) return {.state = Entry::State::kPromoted};
-  api::BucketSettings closed;
-  closed.set_name(name.name);
-  closed.set_policy(s3::DenyAllBucketPolicy(name.name));
-  return {.source = source, .bucket = closed};
-}
-
-}  // namespace
-
 absl::StatusOr<Entries> ReadEntries(client::Client& client) {
   ASSIGN_OR_RETURN(const auto records, client::Records(client, kEntryDirectory).ReadAll());
   Entries entries;
@@ -154,11 +149,8 @@ absl::StatusOr<Entries> ReadEntries(client::Client& client) {
 }
 
 absl::StatusOr<bool> HasEntries(client::Client& client, client::Cancellation* cancel) {
-  client::ListOptions list;
-  list.prefix = absl::StrCat(kReservedPrefix, kEntryDirectory, "/");
-  list.limit = 1;
-  list.cancel = cancel;
-  ASSIGN_OR_RETURN(const client::ListResult page, client.List(list));
+  const std::string prefix = absl::StrCat(kReservedPrefix, kEntryDirectory, "/");
+  ASSIGN_OR_RETURN(const auto page, client.List({.prefix = prefix, .limit = 1, .cancel = cancel}));
   return !page.objects.empty();
 }
 

@@ -16,7 +16,6 @@
 #include "catalog/documents/replication_rules.h"
 #include "catalog/records/envelope.h"
 #include "catalog/records/records.h"
-#include "client/public/operations.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -70,6 +69,12 @@ absl::StatusOr<std::string> DigestListings(client::Client& client, std::set<std:
   return absl::BytesToHexString(digest);
 }
 
+constexpr absl::Duration kLeaseTime = absl::Seconds(15);
+
+absl::Status HeldByAnother() {
+  return absl::UnavailableError("another transfer of settings is in progress");
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> DigestSettings(client::Client& client, client::Cancellation* cancel) {
@@ -114,16 +119,6 @@ absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& dest
   }
   return is_done;
 }
-
-namespace {
-
-constexpr absl::Duration kLeaseTime = absl::Seconds(15);
-
-absl::Status HeldByAnother() {
-  return absl::UnavailableError("another transfer of settings is in progress");
-}
-
-}  // namespace
 
 Lease::Lease(client::Client& client, absl::string_view directory, std::string name)
     : client_(client),

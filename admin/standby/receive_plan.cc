@@ -483,19 +483,6 @@ Entries WithRevokedKeysOffered(const std::vector<api::ReceiveSettingsRequest>& p
   return entries;
 }
 
-}  // namespace
-
-absl::StatusOr<ReceivePlan> PlanTransfer(const std::vector<api::ReceiveSettingsRequest>& pages,
-                                         const StoredIdentities& stored, const Entries& entries,
-                                         const std::string& caller_key) {
-  const Entries offered = WithRevokedKeysOffered(pages, stored, entries);
-  return ReceivePlanner(pages, stored, offered).Plan(caller_key);
-}
-
-// Which identities are a store's own after a promotion or a demotion.
-
-namespace {
-
 // Empty records for all but the built-in policies and the users of OpenID providers.
 Entries EntriesExceptKeys(const StoredIdentities& stored) {
   Entries all;
@@ -528,7 +515,39 @@ void AddFollowingKeys(const StoredIdentities& stored, const Entries& entries,
   }
 }
 
+// New keys are disabled, and a new user has no other, but one of a directory can log in.
+api::Identities ChangesInUse(const ReceivePlan& plan, const StoredIdentities& stored) {
+  api::Identities used;
+  for (const api::Identities* const part : {&plan.changes, &plan.revocations}) {
+    used.mutable_policies()->MergeFrom(part->policies());
+    used.mutable_groups()->MergeFrom(part->groups());
+    for (const api::Identities::User& user : part->users()) {
+      if (stored.users.contains(user.name()) || user.has_ldap()) *used.add_users() = user;
+    }
+    for (const api::Identities::Key& key : part->keys()) {
+      const auto before = stored.keys.find(key.id());
+      if (before != stored.keys.end() && !before->second.disabled) *used.add_keys() = key;
+    }
+  }
+  return used;
+}
+
+void AddToNameList(std::set<std::string> names, std::string& list) {
+  for (const absl::string_view name : absl::StrSplit(list, ' ', absl::SkipEmpty()))
+    names.emplace(name);
+  list = absl::StrJoin(names, " ");
+}
+
 }  // namespace
+
+absl::StatusOr<ReceivePlan> PlanTransfer(const std::vector<api::ReceiveSettingsRequest>& pages,
+                                         const StoredIdentities& stored, const Entries& entries,
+                                         const std::string& caller_key) {
+  const Entries offered = WithRevokedKeysOffered(pages, stored, entries);
+  return ReceivePlanner(pages, stored, offered).Plan(caller_key);
+}
+
+// Which identities are a store's own after a promotion or a demotion.
 
 Entries PlanLocal(const StoredIdentities& stored, const Entries& entries) {
   Entries local = EntriesExceptKeys(stored);
@@ -567,27 +586,6 @@ Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries,
   return offered;
 }
 
-namespace {
-
-// New keys are disabled, and a new user has no other, but one of a directory can log in.
-api::Identities ChangesInUse(const ReceivePlan& plan, const StoredIdentities& stored) {
-  api::Identities used;
-  for (const api::Identities* const part : {&plan.changes, &plan.revocations}) {
-    used.mutable_policies()->MergeFrom(part->policies());
-    used.mutable_groups()->MergeFrom(part->groups());
-    for (const api::Identities::User& user : part->users()) {
-      if (stored.users.contains(user.name()) || user.has_ldap()) *used.add_users() = user;
-    }
-    for (const api::Identities::Key& key : part->keys()) {
-      const auto before = stored.keys.find(key.id());
-      if (before != stored.keys.end() && !before->second.disabled) *used.add_keys() = key;
-    }
-  }
-  return used;
-}
-
-}  // namespace
-
 bool NeedsClosures(const ReceivePlan& plan, const StoredIdentities& stored) {
   const api::Identities used = ChangesInUse(plan, stored);
   const int of_users = used.users().empty() ? 0 : 1;  // a request has one
@@ -612,16 +610,6 @@ api::Identities PlanClosures(const ReceivePlan& plan, const StoredIdentities& st
   for (api::Identities::User& user : *closures.mutable_users()) user.set_disabled(true);
   return closures;
 }
-
-namespace {
-
-void AddToNameList(std::set<std::string> names, std::string& list) {
-  for (const absl::string_view name : absl::StrSplit(list, ' ', absl::SkipEmpty()))
-    names.emplace(name);
-  list = absl::StrJoin(names, " ");
-}
-
-}  // namespace
 
 Namesakes FindNamesakes(const StoredIdentities& stored, const Entries& entries,
                         const std::string& source) {

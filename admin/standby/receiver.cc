@@ -99,6 +99,47 @@ WholeTransfer RevocationOfAll(const std::string& source, const std::string& call
   return {.pages = {page}, .caller_key = caller_key};
 }
 
+constexpr char kStagedField[] = "staged";
+constexpr char kCommittedField[] = "committed";
+constexpr size_t kStagedPagesMax = 10'000;
+
+struct TransferMark {
+  std::string id;
+  uint64_t pages = 0;
+  std::string next;
+  std::string caller;
+
+  std::string PageName(uint64_t index) const { return absl::StrCat(id, "-", index); }
+};
+// The names of the members are the stored format.
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(TransferMark, id, pages, next, caller)
+
+// Without pages if it is absent or damaged.
+TransferMark MarkOfSource(const nlohmann::json& marks, const std::string& source) {
+  try {
+    return marks.at(source).get<TransferMark>();
+  } catch (const nlohmann::json::exception&) {
+    return {};
+  }
+}
+
+// A page continues the one whose end is its beginning. The ends of a transfer are empty.
+std::pair<std::string, std::string> EndsOfPage(const api::ReceiveSettingsRequest& page) {
+  if (page.has_position()) {
+    const auto& position = page.position();
+    const auto end = [&position](uint32_t index) {
+      return index == 0 || index == position.count()
+                 ? ""
+                 : absl::StrCat(position.transfer(), " ", index);
+    };
+    return {end(position.index()), end(position.index() + 1)};
+  }
+  const auto end = [](const api::StandbyEntry& entry) {
+    return entry.kind().empty() ? "" : absl::StrCat(entry.kind(), "/", entry.name());
+  };
+  return {end(page.after()), end(page.through())};
+}
+
 }  // namespace
 
 absl::Status WithState(Call& call, absl::FunctionRef<absl::Status(Lease&)> work) {
@@ -276,51 +317,6 @@ absl::StatusOr<api::ReceiveSettingsResponse> Receiver::ApplyHarmlessSettings(Rec
   }
   return std::move(plan.response);
 }
-
-namespace {
-
-constexpr char kStagedField[] = "staged";
-constexpr char kCommittedField[] = "committed";
-constexpr size_t kStagedPagesMax = 10'000;
-
-struct TransferMark {
-  std::string id;
-  uint64_t pages = 0;
-  std::string next;
-  std::string caller;
-
-  std::string PageName(uint64_t index) const { return absl::StrCat(id, "-", index); }
-};
-// The names of the members are the stored format.
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(TransferMark, id, pages, next, caller)
-
-// Without pages if it is absent or damaged.
-TransferMark MarkOfSource(const nlohmann::json& marks, const std::string& source) {
-  try {
-    return marks.at(source).get<TransferMark>();
-  } catch (const nlohmann::json::exception&) {
-    return {};
-  }
-}
-
-// A page continues the one whose end is its beginning. The ends of a transfer are empty.
-std::pair<std::string, std::string> EndsOfPage(const api::ReceiveSettingsRequest& page) {
-  if (page.has_position()) {
-    const auto& position = page.position();
-    const auto end = [&position](uint32_t index) {
-      return index == 0 || index == position.count()
-                 ? ""
-                 : absl::StrCat(position.transfer(), " ", index);
-    };
-    return {end(position.index()), end(position.index() + 1)};
-  }
-  const auto end = [](const api::StandbyEntry& entry) {
-    return entry.kind().empty() ? "" : absl::StrCat(entry.kind(), "/", entry.name());
-  };
-  return {end(page.after()), end(page.through())};
-}
-
-}  // namespace
 
 StagedTransfers::StagedTransfers(client::Client& client, Lease& state)
     : state_(state),

@@ -11,7 +11,6 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "admin/methods/buckets/bucket_status.h"
 #include "admin/standby/progress.h"
 #include "admin/standby/transfer.h"
 #include "admin/switchover/steps.h"
@@ -73,6 +72,26 @@ absl::Status AskCopyAtStart(Call& brief, const s3::StoreRule& rule, client::Canc
   if (!MayTakeOver(LastAttempt<Transfer>(record.content(), rule.id))) return absl::OkStatus();
   return switchover::YieldIfReplaced(brief.client, rule.destination, brief.cancel, cancel);
 }
+
+constexpr char kDescribedDirectory[] = "s3/recovery/written";
+constexpr char kRequestedDirectory[] = "s3/recovery/requested";
+constexpr absl::Duration kDescriptionInterval = absl::Minutes(5);
+constexpr absl::Duration kIncompleteInterval = absl::Seconds(10);
+constexpr absl::Duration kDigestIntervalMin = absl::Seconds(2);
+constexpr int kDigestCostFactor = 100;
+
+struct LastDescription {
+  uint64_t rule = 0;
+  uint64_t attempt_unix_ms = 0;
+  std::string digest = "";
+  std::string request = "";
+  std::string state = "pending";
+  std::string error = "";
+  uint64_t complete_unix_ms = 0;
+  bool has_more_work = false;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LastDescription, rule, attempt_unix_ms, digest, request, state,
+                                   error, complete_unix_ms, has_more_work)
 
 }  // namespace
 
@@ -208,30 +227,6 @@ absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, 
   peer.lease.content() = transfer;
   return peer.lease.Release();
 }
-
-namespace {
-
-constexpr char kDescribedDirectory[] = "s3/recovery/written";
-constexpr char kRequestedDirectory[] = "s3/recovery/requested";
-constexpr absl::Duration kDescriptionInterval = absl::Minutes(5);
-constexpr absl::Duration kIncompleteInterval = absl::Seconds(10);
-constexpr absl::Duration kDigestIntervalMin = absl::Seconds(2);
-constexpr int kDigestCostFactor = 100;
-
-struct LastDescription {
-  uint64_t rule = 0;
-  uint64_t attempt_unix_ms = 0;
-  std::string digest = "";
-  std::string request = "";
-  std::string state = "pending";
-  std::string error = "";
-  uint64_t complete_unix_ms = 0;
-  bool has_more_work = false;
-};
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LastDescription, rule, attempt_unix_ms, digest, request, state,
-                                   error, complete_unix_ms, has_more_work)
-
-}  // namespace
 
 absl::Status Describer::Poll(const std::vector<s3::StoreRule>& rules) {
   absl::Status status;

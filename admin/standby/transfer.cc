@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
@@ -12,7 +11,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "admin/contract.h"
 #include "admin/message_json.h"
@@ -46,16 +44,14 @@ namespace {
 constexpr size_t kWarningsMax = 20;
 constexpr size_t kQuotedTextBytesMax = 400;
 
+constexpr size_t kPageBytesMax =
+    KiB(512);  // as JSON; the other half of a request is for `left_out`
+constexpr size_t kPageEntriesMax = 1000;
+
 // Absent if the response is not that of an admin API.
 absl::StatusOr<std::optional<api::ReceiveSettingsResponse>> Post(
     s3::importer::RemoteStore& store, const api::ReceiveSettingsRequest& request) {
-  s3::importer::StoreRequest http;
-  http.method = "POST";
-  http.bucket = ".ballast";
-  http.key = absl::StrCat(absl::StripPrefix(kHttpPrefix, "/.ballast/"), Method::Of(request).name());
-  http.headers = {{"content-type", "application/json"}};
-  http.document = JsonText(ToJson(request));
-  ASSIGN_OR_RETURN(const std::unique_ptr<s3::importer::HttpResponse> reply, store.Send(http));
+  ASSIGN_OR_RETURN(const auto reply, store.Send(AdminRequest(request)));
   ASSIGN_OR_RETURN(const std::string body, s3::importer::ReadWholeBody(*reply));
   if (s3::importer::HeaderOf(reply->headers(), "content-type") != "application/json") {
     const absl::Status refusal = s3::importer::RefusalOf("destination", reply->status(), body);
@@ -135,6 +131,21 @@ std::set<std::string> RecordPathsOf(const StoredIdentities& stored) {
   for (const auto& [name, user] : stored.users) paths.insert("s3/users/" + name);
   for (const auto& [id, key] : stored.keys) paths.insert("access_keys/" + id);
   return paths;
+}
+
+// Names them as left out. A demoted store keeps an unrestricted key that is merely absent, because the
+// sender may never have had it.
+void AddRemovedKeys(const std::vector<std::string>& ids,
+                    std::vector<api::ReceiveSettingsRequest>& pages) {
+  for (size_t i = 0; i < ids.size(); ++i) {
+    const api::StandbyEntry key = EntryMessage({Kind::kKey, ids[i]});
+    if (i != 0 && i % kPageEntriesMax == 0) {
+      api::ReceiveSettingsRequest& page = pages.emplace_back();
+      page.set_source(pages.front().source());
+      *page.mutable_after() = *page.mutable_through() = key;
+    }
+    *(i < kPageEntriesMax ? pages.front() : pages.back()).add_left_out() = key;
+  }
 }
 
 void NumberPages(std::vector<api::ReceiveSettingsRequest>& pages) {
@@ -229,6 +240,15 @@ void Shorten(std::vector<std::string>& warnings) {
 }
 
 }  // namespace
+
+s3::importer::StoreRequest AdminRequest(const Message& request) {
+  return {
+      .method = "POST",
+      .bucket = ".ballast",
+      .key = absl::StrCat(absl::StripPrefix(kHttpPrefix, "/.ballast/"), Method::Of(request).name()),
+      .headers = {{"content-type", "application/json"}},
+      .document = JsonText(ToJson(request))};
+}
 
 bool KeepsSecrets(const s3::Destination& destination) {
   const std::string url = absl::StrCat(absl::StripSuffix(destination.url, "/"), ":");
@@ -326,14 +346,6 @@ absl::Status CheckNotPromoted(s3::importer::RemoteStore& store, const std::strin
   return is_refused ? absl::OkStatus() : status;
 }
 
-namespace {
-
-constexpr size_t kPageBytesMax =
-    KiB(512);  // as JSON; the other half of a request is for `left_out`
-constexpr size_t kPageEntriesMax = 1000;
-
-}  // namespace
-
 std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
                                                    const StoredIdentities& stored,
                                                    const std::vector<api::BucketSettings>& buckets,
@@ -404,19 +416,6 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
   }
   for (api::ReceiveSettingsRequest& page : pages) page.set_source(source);
   return pages;
-}
-
-void AddRemovedKeys(const std::vector<std::string>& ids,
-                    std::vector<api::ReceiveSettingsRequest>& pages) {
-  for (size_t i = 0; i < ids.size(); ++i) {
-    const api::StandbyEntry key = EntryMessage({Kind::kKey, ids[i]});
-    if (i != 0 && i % kPageEntriesMax == 0) {
-      api::ReceiveSettingsRequest& page = pages.emplace_back();
-      page.set_source(pages.front().source());
-      *page.mutable_after() = *page.mutable_through() = key;
-    }
-    *(i < kPageEntriesMax ? pages.front() : pages.back()).add_left_out() = key;
-  }
 }
 
 }  // namespace ballast::admin::standby

@@ -25,6 +25,9 @@ struct TransferResult {
   std::set<std::string> identities = {};  // the paths of the records that were read
 };
 
+// The HTTP request that calls a method of another store's admin API.
+s3::importer::StoreRequest AdminRequest(const Message& request);
+
 // Whether secret keys may be sent there.
 bool KeepsSecrets(const s3::Destination& destination);
 
@@ -45,10 +48,5 @@ std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
                                                    const StoredIdentities& stored,
                                                    const std::vector<api::BucketSettings>& buckets,
                                                    std::set<EntryName> skipped = {});
-
-// Names them as left out. A demoted store keeps an unrestricted key that is merely absent, because the
-// sender may never have had it.
-void AddRemovedKeys(const std::vector<std::string>& ids,
-                    std::vector<api::ReceiveSettingsRequest>& pages);
 
 }  // namespace ballast::admin::standby

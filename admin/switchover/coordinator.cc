@@ -310,21 +310,6 @@ class Coordinator {
   api::SwitchProgress result_;
 };
 
-}  // namespace
-
-absl::Status Coordinate(Call& call, const std::string& command, const api::SwitchOptions& options,
-                        Report report) {
-  RETURN_IF_ERROR(CheckSwitchOptions(command, options));
-  ASSIGN_OR_RETURN(const std::string name, ChooseDestination(call, options.destination()));
-  ASSIGN_OR_RETURN(s3::Destination other, OpenDestination(call, name));
-  // Never the stored key: an administrator of this store alone must not be able to promote the copy.
-  other.key_id = options.access_key_id();
-  other.secret = options.secret_access_key();
-  return Coordinator(call, command, options, other, report).Run();
-}
-
-namespace {
-
 // A running source reports every 10 seconds.
 constexpr absl::Duration kRecentReportAge = absl::Seconds(30);
 
@@ -421,6 +406,17 @@ absl::StatusOr<api::SwitchProgress> SettleTransfers(Call& call, bool dry_run,
 }
 
 }  // namespace
+
+absl::Status Coordinate(Call& call, const std::string& command, const api::SwitchOptions& options,
+                        Report report) {
+  RETURN_IF_ERROR(CheckSwitchOptions(command, options));
+  ASSIGN_OR_RETURN(const std::string name, ChooseDestination(call, options.destination()));
+  ASSIGN_OR_RETURN(s3::Destination other, OpenDestination(call, name));
+  // Never the stored key: an administrator of this store alone must not be able to promote the copy.
+  other.key_id = options.access_key_id();
+  other.secret = options.secret_access_key();
+  return Coordinator(call, command, options, other, report).Run();
+}
 
 absl::Status TakeOver(Call& call, const api::TakeOverRequest& request, Report report) {
   ASSIGN_OR_RETURN(const api::SwitchState state, ReadState(call, {}));

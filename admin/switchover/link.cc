@@ -8,7 +8,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "admin/message_json.h"
 #include "admin/methods/replication/destinations.h"
 #include "admin/standby/entries.h"
@@ -91,6 +90,32 @@ absl::Status ExcludeBuckets(s3::Buckets& buckets, const std::string& destination
     RETURN_IF_ERROR(UnlessMissing(s3::ChangeReplication(buckets, name, exclude)));
   }
   return absl::OkStatus();
+}
+
+constexpr size_t kPeerLineBytesMax = MiB(32);
+constexpr absl::Duration kStateSilenceMax = absl::Seconds(30);
+
+absl::Status CannotSwitch() {
+  return absl::UnimplementedError("it is not a Ballast, or runs a release that cannot switch");
+}
+
+// Returns whether it was the last line.
+absl::StatusOr<bool> ReadPeerLine(const Method& method, absl::string_view line, Emit emit) {
+  const nlohmann::json json = ParseJson(line).value_or(nullptr);
+  api::Error error;
+  if (json.contains("error") && FromJson(json["error"], UnknownFields::kIgnore, error).ok()) {
+    const absl::Status status = FromError(error);
+    return status.ok() || absl::IsUnimplemented(status) ? CannotSwitch() : status;
+  }
+  if (method.streams() && json.contains("done")) return true;
+  const std::unique_ptr<Message> response = method.NewResponse();
+  if (!json.contains(method.streams() ? "result"
+                                      : std::string(response->GetDescriptor()->field(0)->name())) ||
+      !FromJson(method.streams() ? json["result"] : json, UnknownFields::kIgnore, *response).ok()) {
+    return CannotSwitch();
+  }
+  RETURN_IF_ERROR(emit(*response));
+  return !method.streams();
 }
 
 }  // namespace
@@ -204,36 +229,6 @@ absl::Status StopRule(Session& session) {
   return s3::EnforceStoreRules(client, buckets);
 }
 
-namespace {
-
-constexpr size_t kPeerLineBytesMax = MiB(32);
-constexpr absl::Duration kStateSilenceMax = absl::Seconds(30);
-
-absl::Status CannotSwitch() {
-  return absl::UnimplementedError("it is not a Ballast, or runs a release that cannot switch");
-}
-
-// Returns whether it was the last line.
-absl::StatusOr<bool> ReadPeerLine(const Method& method, absl::string_view line, Emit emit) {
-  const nlohmann::json json = ParseJson(line).value_or(nullptr);
-  api::Error error;
-  if (json.contains("error") && FromJson(json["error"], UnknownFields::kIgnore, error).ok()) {
-    const absl::Status status = FromError(error);
-    return status.ok() || absl::IsUnimplemented(status) ? CannotSwitch() : status;
-  }
-  if (method.streams() && json.contains("done")) return true;
-  const std::unique_ptr<Message> response = method.NewResponse();
-  if (!json.contains(method.streams() ? "result"
-                                      : std::string(response->GetDescriptor()->field(0)->name())) ||
-      !FromJson(method.streams() ? json["result"] : json, UnknownFields::kIgnore, *response).ok()) {
-    return CannotSwitch();
-  }
-  RETURN_IF_ERROR(emit(*response));
-  return !method.streams();
-}
-
-}  // namespace
-
 Peer::Peer(const s3::Destination& destination, const client::Cancellation& cancel)
     : store_(s3::StoreOptionsOf(destination), /*retries=*/0, cancel) {}
 
@@ -260,12 +255,7 @@ absl::Status Peer::Send(const api::ReceiveSettingsRequest& request) {
 
 absl::Status Peer::Invoke(const Message& request, Emit emit) {
   const Method method = Method::Of(request);
-  s3::importer::StoreRequest http;
-  http.method = "POST";
-  http.bucket = ".ballast";
-  http.key = absl::StrCat(absl::StripPrefix(kHttpPrefix, "/.ballast/"), method.name());
-  http.headers = {{"content-type", "application/json"}};
-  http.document = JsonText(ToJson(request));
+  s3::importer::StoreRequest http = standby::AdminRequest(request);
   if (!method.streams()) http.silence_max = kStateSilenceMax;
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::importer::HttpResponse> reply, store_.Send(http));
   const std::string type = s3::importer::HeaderOf(reply->headers(), "content-type");

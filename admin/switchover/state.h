@@ -46,20 +46,4 @@ absl::Status Warn(Report report, const std::string& text);
 
 void AddSwitchFindings(Call& call, api::GetStatusResponse& status);
 
-// Run another method of this store.
-template <typename Response>
-absl::Status FollowHere(Call& call, const Message& request, Stream<Response> each) {
-  return RunMethod(call, request,
-                   [each](const Message& one) { return each(static_cast<const Response&>(one)); });
-}
-template <typename Response>
-absl::StatusOr<Response> CallHere(Call& call, const Message& request) {
-  Response response;
-  RETURN_IF_ERROR(RunMethod(call, request, [&response](const Message& one) {
-    response.CopyFrom(one);
-    return absl::OkStatus();
-  }));
-  return response;
-}
-
 }  // namespace ballast::admin::switchover

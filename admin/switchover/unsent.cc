@@ -24,7 +24,6 @@
 #include "common/base/printable.h"
 #include "common/types/error.h"
 #include "common/types/objects/buckets.h"
-#include "common/types/objects/key.h"
 #include "common/types/objects/replica_origin.h"
 #include "replication/delivery/source_versions.h"
 #include "s3/auth/signature_v4.h"
@@ -177,6 +176,78 @@ absl::StatusOr<bool> IsDemotedSince(Call& call, uint64_t unix_ms) {
   return written_unix_ms > unix_ms;
 }
 
+constexpr uint64_t kKeysPerKeepAlive = 100;
+
+bool PeerHas(const std::string& peer, const v1::ObjectInfo& entry) {
+  const std::string id = BucketIdOf(peer, BucketOfKey(entry.key()));
+  const std::optional<ReplicaOrigin> origin = s3::ReplicaOriginOf(entry);
+  return (origin.has_value() && origin->CameFrom(id)) ||
+         absl::c_any_of(entry.receipts(), [&](const v1::Receipt& receipt) {
+           return ReceiptText::Parse(receipt.remote_version_id()).bucket_id == id;
+         });
+}
+
+// Returns whether a version stays in place.
+absl::StatusOr<bool> SetAside(Call& call, const s3::Bucket& bucket, const v1::ObjectInfo& entry,
+                              bool dry_run, Report report) {
+  client::Deletion deletion{.key = entry.key(), .if_generation_match = entry.generation()};
+  if (!bucket.versioning.empty()) deletion.version_id = entry.version_id();
+  deletion.new_version.emplace().set_retains(true);
+  const absl::Status status =
+      dry_run ? absl::OkStatus()
+              : client::Versions(call.client, &call.cancel).Delete(deletion).status();
+  if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND) return false;
+  if (ReasonOf(status) != v1::REASON_OBJECT_LOCKED) RETURN_IF_ERROR(status);
+  if (entry.is_delete_marker()) return false;
+  api::SwitchProgress progress;
+  api::SwitchProgress::UnsentWrite& write = *progress.add_unsent();
+  write.set_key(entry.key());
+  if (status.ok()) write.set_id(VersionIdText(entry.generation()));
+  RETURN_IF_ERROR(report(progress));
+  return !status.ok();
+}
+
+// This store counts as a second source of the bucket, so its promotion allows only what both did.
+absl::Status RecordOwnPolicy(Call& call, const s3::Bucket& bucket) {
+  ASSIGN_OR_RETURN(standby::Entries entries, standby::ReadEntries(call.client));
+  const standby::EntryName name{standby::Kind::kBucket, bucket.name};
+  entries[name].other_policies.try_emplace(call.cluster_id(),
+                                           standby::OnlyPolicy(standby::SettingsOf(bucket)));
+  return standby::WriteEntry(call.client, name, entries[name]);
+}
+
+// Any other setting, also a future one, needs consent.
+constexpr absl::string_view kHarmlessSettings[] = {
+    "name",  "description", "display_name", "email", "limits", "tags",
+    "quota", "compression", "rate limits",  "dn",    "ldap",   "only_allows"};
+
+// A promotion replaces such a setting, but never removes it.
+bool IsLasting(const std::string& name) {
+  return absl::c_any_of(s3::setting::Rows(), [&name](const s3::setting::Row& row) {
+    return row.name == name && (row.standby.how == s3::setting::Standby::kShardRule ||
+                                row.standby.how == s3::setting::Standby::kShardRuleAtOnce);
+  });
+}
+
+std::string DigestIn(const SettingDigests& values, const std::string& name) {
+  const auto found = values.find(name);
+  return found == values.end() ? "" : found->second;
+}
+
+std::vector<std::string> UndoneValues(const SettingDigests& source, const CopySetting& copy) {
+  SettingDigests all = source;
+  all.insert(copy.values.begin(), copy.values.end());
+  std::vector<std::string> names;
+  for (const auto& [name, digest] : all) {
+    const std::string own = DigestIn(source, name);
+    if (own == DigestIn(copy.values, name)) continue;
+    if (copy.sent.has_value() && own == DigestIn(*copy.sent, name)) continue;
+    if (!copy.values.contains(name) && IsLasting(name)) continue;
+    names.push_back(name);
+  }
+  return names;
+}
+
 }  // namespace
 
 absl::StatusOr<standby::Transfer> ReadLastTransfer(Call& call, const std::string& destination) {
@@ -236,50 +307,6 @@ absl::Status CheckUnsentSettings(Call& call, Peer& peer, const std::string& dest
       "replicate demote' at this store"));
 }
 
-namespace {
-
-constexpr uint64_t kKeysPerKeepAlive = 100;
-
-bool PeerHas(const std::string& peer, const v1::ObjectInfo& entry) {
-  const std::string id = BucketIdOf(peer, BucketOfKey(entry.key()));
-  const std::optional<ReplicaOrigin> origin = s3::ReplicaOriginOf(entry);
-  return (origin.has_value() && origin->CameFrom(id)) ||
-         absl::c_any_of(entry.receipts(), [&](const v1::Receipt& receipt) {
-           return ReceiptText::Parse(receipt.remote_version_id()).bucket_id == id;
-         });
-}
-
-// Returns whether a version stays in place.
-absl::StatusOr<bool> SetAside(Call& call, const s3::Bucket& bucket, const v1::ObjectInfo& entry,
-                              bool dry_run, Report report) {
-  client::Deletion deletion{.key = entry.key(), .if_generation_match = entry.generation()};
-  if (!bucket.versioning.empty()) deletion.version_id = entry.version_id();
-  deletion.new_version.emplace().set_retains(true);
-  const absl::Status status =
-      dry_run ? absl::OkStatus()
-              : client::Versions(call.client, &call.cancel).Delete(deletion).status();
-  if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND) return false;
-  if (ReasonOf(status) != v1::REASON_OBJECT_LOCKED) RETURN_IF_ERROR(status);
-  if (entry.is_delete_marker()) return false;
-  api::SwitchProgress progress;
-  api::SwitchProgress::UnsentWrite& write = *progress.add_unsent();
-  write.set_key(entry.key());
-  if (status.ok()) write.set_id(VersionIdText(entry.generation()));
-  RETURN_IF_ERROR(report(progress));
-  return !status.ok();
-}
-
-// This store counts as a second source of the bucket, so its promotion allows only what both did.
-absl::Status RecordOwnPolicy(Call& call, const s3::Bucket& bucket) {
-  ASSIGN_OR_RETURN(standby::Entries entries, standby::ReadEntries(call.client));
-  const standby::EntryName name{standby::Kind::kBucket, bucket.name};
-  entries[name].other_policies.try_emplace(call.cluster_id(),
-                                           standby::OnlyPolicy(standby::SettingsOf(bucket)));
-  return standby::WriteEntry(call.client, name, entries[name]);
-}
-
-}  // namespace
-
 absl::Status SetAsideUnsentWrites(Call& call, const std::string& peer, const api::SwitchRule& rule,
                                   bool dry_run, Report report) {
   ASSIGN_OR_RETURN(std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
@@ -305,42 +332,6 @@ absl::Status SetAsideUnsentWrites(Call& call, const std::string& peer, const api
   }
   return absl::OkStatus();
 }
-
-namespace {
-
-// Any other setting, also a future one, needs consent.
-constexpr absl::string_view kHarmlessSettings[] = {
-    "name",  "description", "display_name", "email", "limits", "tags",
-    "quota", "compression", "rate limits",  "dn",    "ldap",   "only_allows"};
-
-// A promotion replaces such a setting, but never removes it.
-bool IsLasting(const std::string& name) {
-  return absl::c_any_of(s3::setting::Rows(), [&name](const s3::setting::Row& row) {
-    return row.name == name && (row.standby.how == s3::setting::Standby::kShardRule ||
-                                row.standby.how == s3::setting::Standby::kShardRuleAtOnce);
-  });
-}
-
-std::string DigestIn(const SettingDigests& values, const std::string& name) {
-  const auto found = values.find(name);
-  return found == values.end() ? "" : found->second;
-}
-
-std::vector<std::string> UndoneValues(const SettingDigests& source, const CopySetting& copy) {
-  SettingDigests all = source;
-  all.insert(copy.values.begin(), copy.values.end());
-  std::vector<std::string> names;
-  for (const auto& [name, digest] : all) {
-    const std::string own = DigestIn(source, name);
-    if (own == DigestIn(copy.values, name)) continue;
-    if (copy.sent.has_value() && own == DigestIn(*copy.sent, name)) continue;
-    if (!copy.values.contains(name) && IsLasting(name)) continue;
-    names.push_back(name);
-  }
-  return names;
-}
-
-}  // namespace
 
 std::vector<UndoneSetting> PlanUndoneSettings(const SourceSettings& source,
                                               const CopySettings& copy) {

@@ -111,10 +111,8 @@ using CreationDates = std::map<std::string, std::string>;  // by bucket
 // A key need not be allowed to list buckets, so only an outage is an error.
 absl::StatusOr<CreationDates> ListCreationDates(const s3::Destination& destination,
                                                 client::Cancellation& cancel) {
-  s3::importer::StoreRequest list;
-  list.silence_max = kWatchSilenceMax;
-  const auto reply =
-      s3::importer::RemoteStore(s3::StoreOptionsOf(destination), 0, cancel).Call(list);
+  s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), 0, cancel);
+  const auto reply = remote.Call({.silence_max = kWatchSilenceMax});
   if (absl::IsUnavailable(reply.status())) return reply.status();
   CreationDates dates;
   if (!reply.ok()) return dates;
@@ -141,8 +139,8 @@ absl::Status WatchRemoteBucket(client::Client& client, const s3::Destination& de
     if (!is_replaced) return status;
   }
   if (is_replaced && !state.suspected) {
-    ASSIGN_OR_RETURN(const bool lacks,
-                     LacksSampledVersion(client, bound.bucket.name, bound.target, link, cancel));
+    ASSIGN_OR_RETURN(const bool lacks, IsCopyLost(client, bound.bucket.name, bound.target, link,
+                                                  cancel, Lacks::kAny));
     if (lacks) state.Suspect();
   }
   if (!created.empty()) state.bucket_created = created;

@@ -468,6 +468,44 @@ absl::Status CompareWithinBudget(CheckStep& step, uint64_t& counted) {
   return absl::OkStatus();
 }
 
+constexpr size_t kSampledKeysMax = 16;
+
+// The newest delivered version of each of the first keys that have one.
+absl::StatusOr<std::vector<v1::ObjectInfo>> SampleDelivered(client::Client& client,
+                                                            const std::string& bucket,
+                                                            uint64_t target,
+                                                            client::Cancellation& cancel) {
+  const KeyRules rules{.target = target};
+  std::vector<v1::ObjectInfo> samples;
+  for (SourceKeys keys(client, bucket, cancel); samples.size() < kSampledKeysMax;) {
+    ASSIGN_OR_RETURN(std::vector<v1::ObjectInfo> entries, keys.Next());
+    if (entries.empty()) break;
+    absl::c_reverse(entries);
+    for (const v1::ObjectInfo& object : entries) {
+      const SourceEntry entry(object, rules);
+      if (!entry.was_delivered()) continue;
+      // Without a version id, a deletion has removed what came before it.
+      if (!entry.is_marker()) samples.push_back(object);
+      if (!entry.is_marker() || entry.remote_version_id.empty()) break;
+    }
+  }
+  return samples;
+}
+
+absl::Status ResendAll(client::Client& client, const std::string& bucket, uint64_t target,
+                       client::Cancellation& cancel) {
+  const KeyRules rules{.target = target};
+  for (SourceKeys keys(client, bucket, cancel);;) {
+    ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> entries, keys.Next());
+    if (entries.empty()) return absl::OkStatus();
+    std::vector<uint64_t> generations;
+    for (const v1::ObjectInfo& object : entries) {
+      if (SourceEntry(object, rules).receipt != nullptr) generations.push_back(object.generation());
+    }
+    RETURN_IF_ERROR(ResendEntries(client, target, entries.front().key(), generations, cancel));
+  }
+}
+
 }  // namespace
 
 void CheckStep::Run() {
@@ -507,51 +545,9 @@ absl::StatusOr<MayHaveExpired> ReadRemoteExpiry(RemoteLink& link, uint64_t since
   });
 }
 
-namespace {
-
-constexpr size_t kSampledKeysMax = 16;
-
-// The newest delivered version of each of the first keys that have one.
-absl::StatusOr<std::vector<v1::ObjectInfo>> SampleDelivered(client::Client& client,
-                                                            const std::string& bucket,
-                                                            uint64_t target,
-                                                            client::Cancellation& cancel) {
-  const KeyRules rules{.target = target};
-  std::vector<v1::ObjectInfo> samples;
-  for (SourceKeys keys(client, bucket, cancel); samples.size() < kSampledKeysMax;) {
-    ASSIGN_OR_RETURN(std::vector<v1::ObjectInfo> entries, keys.Next());
-    if (entries.empty()) break;
-    absl::c_reverse(entries);
-    for (const v1::ObjectInfo& object : entries) {
-      const SourceEntry entry(object, rules);
-      if (!entry.was_delivered()) continue;
-      // Without a version id, a deletion has removed what came before it.
-      if (!entry.is_marker()) samples.push_back(object);
-      if (!entry.is_marker() || entry.remote_version_id.empty()) break;
-    }
-  }
-  return samples;
-}
-
-absl::Status ResendAll(client::Client& client, const std::string& bucket, uint64_t target,
-                       client::Cancellation& cancel) {
-  const KeyRules rules{.target = target};
-  for (SourceKeys keys(client, bucket, cancel);;) {
-    ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> entries, keys.Next());
-    if (entries.empty()) return absl::OkStatus();
-    std::vector<uint64_t> generations;
-    for (const v1::ObjectInfo& object : entries) {
-      if (SourceEntry(object, rules).receipt != nullptr) generations.push_back(object.generation());
-    }
-    RETURN_IF_ERROR(ResendEntries(client, target, entries.front().key(), generations, cancel));
-  }
-}
-
-enum class Lacks { kAll, kAny };
-
-absl::StatusOr<bool> LacksSamples(Lacks lacks, client::Client& client, const std::string& bucket,
-                                  const s3::ReplicationTarget& target, RemoteLink& link,
-                                  client::Cancellation& cancel) {
+absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucket,
+                                const s3::ReplicationTarget& target, RemoteLink& link,
+                                client::Cancellation& cancel, Lacks lacks) {
   if (target.id == 0) return false;
   ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> samples,
                    SampleDelivered(client, bucket, target.id, cancel));
@@ -570,20 +566,6 @@ absl::StatusOr<bool> LacksSamples(Lacks lacks, client::Client& client, const std
     if (has == (lacks == Lacks::kAll)) return !has;
   }
   return lacks == Lacks::kAll;
-}
-
-}  // namespace
-
-absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucket,
-                                const s3::ReplicationTarget& target, RemoteLink& link,
-                                client::Cancellation& cancel) {
-  return LacksSamples(Lacks::kAll, client, bucket, target, link, cancel);
-}
-
-absl::StatusOr<bool> LacksSampledVersion(client::Client& client, const std::string& bucket,
-                                         const s3::ReplicationTarget& target, RemoteLink& link,
-                                         client::Cancellation& cancel) {
-  return LacksSamples(Lacks::kAny, client, bucket, target, link, cancel);
 }
 
 absl::Status RestartCopy(client::Client& client, const std::string& bucket,

@@ -105,15 +105,12 @@ absl::StatusOr<MayHaveExpired> ReadRemoteExpiry(RemoteLink& link, uint64_t since
 
 // Receipts are wrong once the remote bucket has been deleted or replaced. Failure: as the client's and RemoteStore's.
 
-// Whether versions have been delivered, and the remote bucket is missing or has none of the first few.
+// Whether versions have been delivered, and the remote bucket is missing or lacks the first few.
+// Lifecycle rules at the destination can also cause the lack of any one.
+enum class Lacks { kAll, kAny };
 absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucket,
                                 const s3::ReplicationTarget& target, RemoteLink& link,
-                                client::Cancellation& cancel);
-
-// The same, but one missing version suffices. Lifecycle rules at the destination can cause that too.
-absl::StatusOr<bool> LacksSampledVersion(client::Client& client, const std::string& bucket,
-                                         const s3::ReplicationTarget& target, RemoteLink& link,
-                                         client::Cancellation& cancel);
+                                client::Cancellation& cancel, Lacks lacks = Lacks::kAll);
 
 // Makes everything that has a receipt pending again. Call it before the remote bucket is created, so that a crash
 // leaves no empty bucket that counts as complete.

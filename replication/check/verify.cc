@@ -31,19 +31,22 @@ constexpr uint64_t kKeysPerReport = 1000;
 void CountKey(const CheckedKey& key, VerifyProgress& progress) {
   const KeyDifference::Kind kind = key.difference.kind;
   if (!key.in_source && kind == KeyDifference::Kind::kNone) return;
-  ++(key.pending ? progress.pending_keys : progress.keys);
-  progress.read_bytes += key.read_bytes;
-  if (key.unread) ++progress.unread_keys;
-  if (key.repaired()) ++progress.repaired_keys;
+  progress.set_pending_keys(progress.pending_keys() + key.pending);
+  progress.set_keys(progress.keys() + !key.pending);
+  progress.set_read_bytes(progress.read_bytes() + key.read_bytes);
+  progress.set_unread_keys(progress.unread_keys() + key.unread);
+  progress.set_repaired_keys(progress.repaired_keys() + key.repaired());
   if (kind == KeyDifference::Kind::kNone) return;
   const bool missing = kind == KeyDifference::Kind::kMissing;
   const bool extra = kind == KeyDifference::Kind::kExtra;
-  ++(missing ? progress.missing_keys : extra ? progress.extra_keys : progress.different_keys);
-  progress.differences.push_back({key.name,
-                                  missing ? "missing"
-                                  : extra ? "extra"
-                                          : "different",
-                                  key.difference.detail});
+  progress.set_missing_keys(progress.missing_keys() + missing);
+  progress.set_extra_keys(progress.extra_keys() + extra);
+  progress.set_different_keys(progress.different_keys() + (!missing && !extra));
+  VerifyProgress::Difference& difference = *progress.add_differences();
+  // The destination's keys need not be UTF-8.
+  difference.set_key(IsValidUtf8(key.name) ? key.name : PrintableText(key.name));
+  difference.set_kind(missing ? "missing" : extra ? "extra" : "different");
+  difference.set_detail(PrintableText(key.difference.detail));
 }
 
 // Ends the findings of the background check that no longer hold, and tells it of the new ones.
@@ -56,17 +59,17 @@ absl::Status UpdateCheck(const CheckRecords& records, const s3::ReplicationTarge
   const std::string before = EncodeCheckState(state);
   if (!keys.empty()) state.Bind(target.id);
   for (const auto& [name, key] : keys) state.Remember(key);
-  const uint64_t lost_keys = progress.missing_keys + progress.different_keys;
+  const uint64_t lost_keys = progress.missing_keys() + progress.different_keys();
+  const uint64_t left = lost_keys - progress.repaired_keys();
   for (PassCounts* const counts : {&state.current, &state.last}) {
-    counts->unnamed_keys = std::min(counts->unnamed_keys, lost_keys - progress.repaired_keys);
+    counts->unnamed_keys = std::min(counts->unnamed_keys, left);
     if (lost_keys == 0) *counts = {.keys = counts->keys, .read_bytes = counts->read_bytes};
   }
-  if (const uint64_t left = lost_keys - progress.repaired_keys;
-      records_losses && left > state.DifferingKeys()) {
+  if (records_losses && left > state.DifferingKeys()) {
     state.last.unnamed_keys = std::max(state.last.unnamed_keys, state.current.unnamed_keys) + left -
                               state.DifferingKeys();
   }
-  if (records_losses || lost_keys == progress.repaired_keys) state.suspected = false;
+  if (records_losses || left == 0) state.suspected = false;
   state.unreachable.clear();
   state.failures = 0;
   state.error.clear();
@@ -100,6 +103,9 @@ absl::Status VerifyCopy(client::Client& client, const std::string& bucket,
   // A withdrawn time returns only with a whole copy.
   const bool records_losses = !options.keep_complete || known.state.DifferingKeys() > 0;
   VerifyProgress progress;
+  progress.set_bucket(bucket);
+  progress.set_destination(target.destination);
+  progress.set_remote_bucket(target.remote_bucket);
   for (uint64_t count = 1;; ++count) {
     ASSIGN_OR_RETURN(std::optional<CheckedKey> key, comparison.Next());
     if (!key.has_value()) break;
@@ -112,11 +118,11 @@ absl::Status VerifyCopy(client::Client& client, const std::string& bucket,
     }
     if (count % kKeysPerReport != 0) continue;
     RETURN_IF_ERROR(report(progress));
-    progress.differences.clear();
+    progress.clear_differences();
   }
   RETURN_IF_ERROR(client::RepeatOnConflict(
       [&] { return UpdateCheck(records, target, noted, progress, records_losses); }));
-  progress.done = true;
+  progress.set_done(true);
   return report(progress);
 }
 

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstdint>
 #include <string>
-#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -16,24 +14,7 @@
 
 namespace ballast::replication {
 
-// The counts are of keys, so far.
-struct VerifyProgress {
-  struct Difference {
-    std::string key;   // without the bucket
-    std::string kind;  // "missing", "different" or "extra"
-    std::string detail;
-  };
-  std::vector<Difference> differences;  // since the previous report
-  uint64_t keys = 0;                    // that were compared
-  uint64_t pending_keys = 0;            // that were not, because changes are in flight
-  uint64_t missing_keys = 0;
-  uint64_t different_keys = 0;
-  uint64_t extra_keys = 0;
-  uint64_t repaired_keys = 0;
-  bool done = false;
-  uint64_t read_bytes = 0;
-  uint64_t unread_keys = 0;  // whose data a side did not provide
-};
+using VerifyProgress = v1::admin::VerifyReplicationResponse;
 
 struct VerifyOptions {
   bool repair = false;

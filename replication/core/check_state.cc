@@ -15,7 +15,6 @@
 #include "common/base/byte_units.h"
 #include "common/base/crc.h"
 #include "common/base/printable.h"
-#include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
 #include "replication/core/key_stores.h"
 
@@ -195,6 +194,35 @@ constexpr size_t kCursorBytesMax = 1024;
 int RankOf(const KnownDifference& known) {
   if (known.repaired) return 0;
   return known.damage.size == 0 ? 1 : 2;
+}
+
+constexpr uint64_t kCheckDelayMsMax = 3'600'000;  // before the first pass, and after a failure
+constexpr uint64_t kSuspectedDelayMsMax = 60'000;
+constexpr uint64_t kRequestsPerSample = 4;  // the others are left for listings
+constexpr uint64_t kSampleBytesMin = KiB(4);
+constexpr uint64_t kSampleBytesMax = MiB(8);
+
+// A time far in the future is from a wrong clock, and must not suspend the check.
+bool HasElapsed(uint64_t since_unix_ms, uint64_t duration_ms, uint64_t now_unix_ms) {
+  return std::max(since_unix_ms, now_unix_ms) - std::min(since_unix_ms, now_unix_ms) >= duration_ms;
+}
+
+uint64_t Excess(uint64_t value, uint64_t limit) { return value - std::min(value, limit); }
+
+// Counts the blocks of all versions, and starts again after the last.
+std::vector<DataRange> BlockAt(const std::vector<DataRange>& versions, uint64_t block_bytes,
+                               uint64_t index) {
+  uint64_t total = 0;
+  for (const DataRange& version : versions) total += CeilDiv(version.size, block_bytes);
+  index %= std::max<uint64_t>(total, 1);
+  for (const DataRange& version : versions) {
+    const uint64_t offset = index * block_bytes;
+    if (offset < version.size) {
+      return {DataRange{version.generation, offset, std::min(block_bytes, version.size - offset)}};
+    }
+    index -= CeilDiv(version.size, block_bytes);
+  }
+  return {};
 }
 
 }  // namespace
@@ -406,39 +434,6 @@ uint64_t CheckState::DifferingKeys() const {
   return std::max(current.unnamed_keys, last.unnamed_keys) +
          absl::c_count_if(differences, [](const auto& one) { return !one.second.repaired; });
 }
-
-namespace {
-
-constexpr uint64_t kCheckDelayMsMax = 3'600'000;  // before the first pass, and after a failure
-constexpr uint64_t kSuspectedDelayMsMax = 60'000;
-constexpr uint64_t kRequestsPerSample = 4;  // the others are left for listings
-constexpr uint64_t kSampleBytesMin = KiB(4);
-constexpr uint64_t kSampleBytesMax = MiB(8);
-
-// A time far in the future is from a wrong clock, and must not suspend the check.
-bool HasElapsed(uint64_t since_unix_ms, uint64_t duration_ms, uint64_t now_unix_ms) {
-  return std::max(since_unix_ms, now_unix_ms) - std::min(since_unix_ms, now_unix_ms) >= duration_ms;
-}
-
-uint64_t Excess(uint64_t value, uint64_t limit) { return value - std::min(value, limit); }
-
-// Counts the blocks of all versions, and starts again after the last.
-std::vector<DataRange> BlockAt(const std::vector<DataRange>& versions, uint64_t block_bytes,
-                               uint64_t index) {
-  uint64_t total = 0;
-  for (const DataRange& version : versions) total += CeilDiv(version.size, block_bytes);
-  index %= std::max<uint64_t>(total, 1);
-  for (const DataRange& version : versions) {
-    const uint64_t offset = index * block_bytes;
-    if (offset < version.size) {
-      return {DataRange{version.generation, offset, std::min(block_bytes, version.size - offset)}};
-    }
-    index -= CeilDiv(version.size, block_bytes);
-  }
-  return {};
-}
-
-}  // namespace
 
 CheckUsage AdvanceUsage(const CheckUsage& usage, const s3::CheckBudget& budget,
                         uint64_t now_unix_ms) {

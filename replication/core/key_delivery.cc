@@ -30,69 +30,86 @@ bool IsFromPredecessor(const RemoteEntry& remote, const KeyRules& rules) {
          !remote.origin->CameFrom(rules.source_id) && remote.origin->bucket_id != rules.remote_id;
 }
 
-}  // namespace
+// The state of one call of DeliverKey.
+struct KeyAttempt {
+  // The destination's newest entry. It is first assumed to have none if a wrong guess is cheap and harmless.
+  absl::StatusOr<std::optional<RemoteEntry>> ReadNewest() {
+    if (std::exchange(may_guess, false)) return std::nullopt;
+    return stores.Head("");
+  }
 
-absl::StatusOr<std::optional<RemoteEntry>> KeyAttempt::ReadNewest() {
-  if (std::exchange(may_guess, false)) return std::nullopt;
-  return stores.Head("");
-}
+  // Sends the recorded deletion of an unversioned object.
+  absl::Status SendDeletion() {
+    ASSIGN_OR_RETURN(const std::optional<RemoteEntry> newest, stores.Head(""));
+    // A later version was sent before the source was restored. One from the future was merely postdated.
+    if (!newest.has_value() || newest->is_marker || newest->is_foreign ||
+        (newest->origin.has_value() &&
+         (newest->origin->bucket_id == rules.source_id || IsFromPredecessor(*newest, rules)) &&
+         newest->origin->unix_ms > key.deleted_unix_ms() &&
+         newest->origin->unix_ms <= rules.now_unix_ms)) {
+      return absl::OkStatus();
+    }
+    // If the destination had a replica of a later write, the source would show that write now.
+    ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> objects, stores.ListSource());
+    for (const v1::ObjectInfo& object : objects) {
+      if (SourceEntry(object, rules).IsOriginOf(*newest)) return absl::OkStatus();
+    }
+    if (rules.retains && !rules.remote_versioned) return stores.Retain(*newest);
+    return stores.Delete(key.deleted_unix_ms(), *newest);
+  }
 
-absl::Status KeyAttempt::SendDeletion() {
-  ASSIGN_OR_RETURN(const std::optional<RemoteEntry> newest, stores.Head(""));
-  // A later version was sent before the source was restored. One from the future was merely postdated.
-  if (!newest.has_value() || newest->is_marker || newest->is_foreign ||
-      (newest->origin.has_value() &&
-       (newest->origin->bucket_id == rules.source_id || IsFromPredecessor(*newest, rules)) &&
-       newest->origin->unix_ms > key.deleted_unix_ms() &&
-       newest->origin->unix_ms <= rules.now_unix_ms)) {
+  // Each takes the first of `entries` out, and the first two acknowledge it.
+  void Delivered(const std::string& version_id) {
+    Acknowledge(entries.front(), version_id, /*skipped=*/false);
+    Gone();
+  }
+
+  void Skipped(const std::string& version_id = "") {
+    Acknowledge(entries.front(), version_id, /*skipped=*/true);
+    Gone();
+  }
+
+  void Gone() { entries.erase(entries.begin()); }
+  // The same for an entry that the destination has. Its attributes may have changed since it was sent.
+  absl::Status Found(const RemoteEntry& replica) {
+    const SourceEntry& entry = entries.front();
+    if (entry.came_from_remote) {
+      if (rules.promoted) RETURN_IF_ERROR(stores.Update(*entry.object, replica.version_id));
+      Skipped(replica.version_id);
+      return absl::OkStatus();
+    }
+    if (!entry.is_marker() && !(replica.is_described && replica.is_foreign)) {
+      RETURN_IF_ERROR(stores.Update(*entry.object, replica.version_id));
+    }
+    Delivered(replica.version_id);
     return absl::OkStatus();
   }
-  // If the destination had a replica of a later write, the source would show that write now.
-  ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> objects, stores.ListSource());
-  for (const v1::ObjectInfo& object : objects) {
-    if (SourceEntry(object, rules).IsOriginOf(*newest)) return absl::OkStatus();
+
+  void Acknowledge(const SourceEntry& entry, const std::string& version_id, bool skipped) {
+    v1::AcknowledgePendingKeysRequest::Delivery& delivery = *acknowledgement.add_deliveries();
+    delivery.set_generation(entry.generation());
+    for (const v1::PendingKey::Entry& pending : key.entries()) {
+      if (&pending.object() == entry.object) delivery.set_revision(pending.revision());
+    }
+    delivery.set_skipped(skipped);
+    if (version_id.empty()) return;
+    delivery.set_remote_version_id(ReceiptText{version_id, rules.remote_id}.Text());
+    if (version_id != kNullVersionId) receipts[entry.generation()] = version_id;
   }
-  if (rules.retains && !rules.remote_versioned) return stores.Retain(*newest);
-  return stores.Delete(key.deleted_unix_ms(), *newest);
-}
 
-void KeyAttempt::Acknowledge(const SourceEntry& entry, const std::string& version_id,
-                             bool skipped) {
-  v1::AcknowledgePendingKeysRequest::Delivery& delivery = *acknowledgement.add_deliveries();
-  delivery.set_generation(entry.generation());
-  for (const v1::PendingKey::Entry& pending : key.entries()) {
-    if (&pending.object() == entry.object) delivery.set_revision(pending.revision());
-  }
-  delivery.set_skipped(skipped);
-  if (version_id.empty()) return;
-  delivery.set_remote_version_id(ReceiptText{version_id, rules.remote_id}.Text());
-  if (version_id != kNullVersionId) receipts[entry.generation()] = version_id;
-}
+  const v1::PendingKey& key;
+  const KeyRules& rules;
+  KeyStores& stores;
+  std::vector<SourceEntry> entries = {};  // that remain to be sent, oldest first
+  std::vector<const v1::PendingKey::Removal*> removals = {};  // likewise
+  // The destination's version ids by generation, from this attempt and from the removals.
+  std::map<uint64_t, std::string> receipts = {};
+  bool may_guess = false;
+  v1::AcknowledgePendingKeysRequest::Key acknowledgement = {};
+};
 
-void KeyAttempt::Delivered(const std::string& version_id) {
-  Acknowledge(entries.front(), version_id, /*skipped=*/false);
-  Gone();
-}
-
-void KeyAttempt::Skipped(const std::string& version_id) {
-  Acknowledge(entries.front(), version_id, /*skipped=*/true);
-  Gone();
-}
-
-absl::Status KeyAttempt::Found(const RemoteEntry& replica) {
-  const SourceEntry& entry = entries.front();
-  if (entry.came_from_remote) {
-    if (rules.promoted) RETURN_IF_ERROR(stores.Update(*entry.object, replica.version_id));
-    Skipped(replica.version_id);
-    return absl::OkStatus();
-  }
-  if (!entry.is_marker() && !(replica.is_described && replica.is_foreign)) {
-    RETURN_IF_ERROR(stores.Update(*entry.object, replica.version_id));
-  }
-  Delivered(replica.version_id);
-  return absl::OkStatus();
-}
-
+// Whether the store from whose copy the source was restored wrote `remote` after `entry`. Their
+// generations can be those of different stores, so only the times can tell.
 bool IsLaterFromPredecessor(const RemoteEntry& remote, const SourceEntry& entry,
                             const KeyRules& rules) {
   if (!IsFromPredecessor(remote, rules) || remote.origin->unix_ms <= entry.origin.unix_ms)
@@ -115,8 +132,6 @@ absl::Status ForeignObjectError() {
   status.SetPayload(kForeignObjectPayload, absl::Cord());
   return status;
 }
-
-namespace {
 
 // The histories of one key in the source and in a versioned destination, and which of their entries correspond.
 //

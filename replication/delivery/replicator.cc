@@ -58,6 +58,14 @@ namespace {
 // Lanes read the rules every second, and acknowledge nothing that they decided under other ones.
 constexpr absl::Duration kLanesNoticeRules = absl::Seconds(3);
 
+constexpr absl::Duration kBacklogPoll = absl::Seconds(1);
+// While the scan for a new target has yet to find its first key.
+constexpr absl::Duration kScanPoll = absl::Milliseconds(20);
+constexpr uint32_t kScanPollsMax = 8;
+constexpr absl::Duration kRulesPoll = absl::Seconds(5);
+constexpr absl::Duration kRulesPollWithoutTargets = absl::Minutes(10);
+constexpr uint32_t kLanesMax = 32;  // to one destination
+
 absl::Status ResendSkipped(client::Client& client, const std::string& bucket,
                            const s3::ReplicationTarget& target, client::Cancellation& cancel) {
   for (SourceKeys keys(client, bucket, cancel);;) {
@@ -106,15 +114,9 @@ absl::Status ResendNewlySelected(client::Client& client, s3::Buckets& buckets,
   return status;
 }
 
-struct Subscribers {
-  absl::Mutex mu;
-  std::set<PeriodicJob*> jobs ABSL_GUARDED_BY(mu);
-};
-
-Subscribers& WakeupSubscribers() {
-  static auto& subscribers = *new Subscribers();
-  return subscribers;
-}
+// The jobs that WakeReplicators wakes.
+constinit absl::Mutex pollers_mu(absl::kConstInit);
+constinit std::vector<PeriodicJob*> pollers ABSL_GUARDED_BY(pollers_mu);
 
 }  // namespace
 
@@ -476,18 +478,6 @@ void Lane::End() {
       .IgnoreError();  // else it expires
 }
 
-namespace {
-
-constexpr absl::Duration kBacklogPoll = absl::Seconds(1);
-// While the scan for a new target has yet to find its first key.
-constexpr absl::Duration kScanPoll = absl::Milliseconds(20);
-constexpr uint32_t kScanPollsMax = 8;
-constexpr absl::Duration kRulesPoll = absl::Seconds(5);
-constexpr absl::Duration kRulesPollWithoutTargets = absl::Minutes(10);
-constexpr uint32_t kLanesMax = 32;  // to one destination
-
-}  // namespace
-
 class Replicator::Poller {
  public:
   Poller(client::Client& client, s3::KeyRingStore& ring)
@@ -505,9 +495,15 @@ class Replicator::Poller {
                      });
     job_.Start({.name = "replication", .interval = kBacklogPoll, .first_delay = kBacklogPoll},
                [this] { return Poll(); });
+    const absl::MutexLock lock(&pollers_mu);
+    pollers.push_back(&job_);
   }
 
   ~Poller() {
+    {
+      const absl::MutexLock lock(&pollers_mu);
+      std::erase(pollers, &job_);
+    }
     stop_.Cancel();
     job_.Stop();
     rules_job_.Stop();
@@ -715,7 +711,6 @@ class Replicator::Poller {
   const metrics::Source metrics_;
   PeriodicJob rules_job_;
   PeriodicJob job_;
-  const WakeupSubscription wakeup_{job_};
 };
 
 Replicator::Replicator(client::Client& client, s3::KeyRingStore& ring)
@@ -724,21 +719,8 @@ Replicator::Replicator(client::Client& client, s3::KeyRingStore& ring)
 Replicator::~Replicator() = default;
 
 void WakeReplicators() {
-  Subscribers& all = WakeupSubscribers();
-  const absl::MutexLock lock(&all.mu);
-  for (PeriodicJob* job : all.jobs) job->Wake();
-}
-
-WakeupSubscription::WakeupSubscription(PeriodicJob& job) : job_(job) {
-  Subscribers& all = WakeupSubscribers();
-  const absl::MutexLock lock(&all.mu);
-  all.jobs.insert(&job_);
-}
-
-WakeupSubscription::~WakeupSubscription() {
-  Subscribers& all = WakeupSubscribers();
-  const absl::MutexLock lock(&all.mu);
-  all.jobs.erase(&job_);
+  const absl::MutexLock lock(&pollers_mu);
+  for (PeriodicJob* job : pollers) job->Wake();
 }
 
 }  // namespace ballast::replication

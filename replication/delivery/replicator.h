@@ -5,7 +5,6 @@
 
 #include "catalog/keys/key_ring_store.h"
 #include "client/public/client.h"
-#include "common/env/periodic_job.h"
 
 namespace ballast::replication {
 
@@ -25,17 +24,5 @@ class Replicator {
 
 // Makes the replicators of this process look for pending keys now, instead of within a second. Thread-safe.
 void WakeReplicators();
-
-// While it exists, WakeReplicators wakes the job, which outlives it.
-class WakeupSubscription {
- public:
-  explicit WakeupSubscription(PeriodicJob& job);
-  ~WakeupSubscription();
-  WakeupSubscription(const WakeupSubscription&) = delete;
-  WakeupSubscription& operator=(const WakeupSubscription&) = delete;
-
- private:
-  PeriodicJob& job_;
-};
 
 }  // namespace ballast::replication

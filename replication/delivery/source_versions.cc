@@ -161,6 +161,18 @@ absl::StatusOr<std::optional<s3::DataKey>> DataKeyOf(s3::KeyRingStore& ring,
   return s3::DataKey{key, /*is_customer=*/false, std::string(text)};
 }
 
+absl::Status AcknowledgeKey(client::Client& client, uint64_t target,
+                            v1::AcknowledgePendingKeysRequest::Key key,
+                            client::Cancellation& cancel) {
+  ASSIGN_OR_RETURN(const ShardId shard, client.metadata().ShardOfKey(key.key()));
+  v1::AcknowledgePendingKeysRequest request;
+  request.set_target(target);
+  *request.add_keys() = std::move(key);
+  return client.metadata()
+      .Ask<v1::AcknowledgePendingKeysResponse>(client::Target(shard), request, {&cancel, {}})
+      .status();
+}
+
 }  // namespace
 
 KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
@@ -296,22 +308,6 @@ absl::StatusOr<std::unique_ptr<s3::importer::HttpResponse>> OpenSourceRange(
   return std::make_unique<SourceRange>(*std::move(reader),
                                        std::clamp<uint64_t>(size, 1, piece_bytes));
 }
-
-namespace {
-
-absl::Status AcknowledgeKey(client::Client& client, uint64_t target,
-                            v1::AcknowledgePendingKeysRequest::Key key,
-                            client::Cancellation& cancel) {
-  ASSIGN_OR_RETURN(const ShardId shard, client.metadata().ShardOfKey(key.key()));
-  v1::AcknowledgePendingKeysRequest request;
-  request.set_target(target);
-  *request.add_keys() = std::move(key);
-  return client.metadata()
-      .Ask<v1::AcknowledgePendingKeysResponse>(client::Target(shard), request, {&cancel, {}})
-      .status();
-}
-
-}  // namespace
 
 absl::StatusOr<std::vector<v1::ObjectInfo>> SourceKeys::Next() {
   while (more_ && (listed_.empty() || listed_.front().key() == listed_.back().key())) {

@@ -18,7 +18,6 @@
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "catalog/objects/replicas.h"
-#include "catalog/protocol/xml.h"
 #include "catalog/records/records.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
@@ -60,28 +59,6 @@ constexpr absl::string_view kUnsupportedCodes[] = {"AccessControlListNotSupporte
                                                    "NotSupported",
                                                    "UnsupportedArgument",
                                                    "XNotImplemented"};
-
-}  // namespace
-
-absl::Span<const LimitationRow> LimitationRows() { return kLimitationRows; }
-
-const LimitationRow& RowOf(Limitation limitation) {
-  return *absl::c_find_if(kLimitationRows,
-                          [&](const LimitationRow& row) { return row.limitation == limitation; });
-}
-
-bool IsUnsupported(const absl::Status& refusal) {
-  return (absl::IsUnimplemented(refusal) || absl::IsInvalidArgument(refusal)) &&
-         absl::c_linear_search(kUnsupportedCodes, s3::importer::ErrorCodeOf(refusal));
-}
-
-Limitations DocumentedLimitations(absl::string_view url) {
-  return absl::EndsWithIgnoreCase(absl::StripSuffix(url, ":443"), ".r2.cloudflarestorage.com")
-             ? Limitations{Limitation::kUnequalParts}
-             : Limitations();
-}
-
-namespace {
 
 using s3::importer::RefusalTopic;
 using s3::importer::Upload;
@@ -158,7 +135,51 @@ bool IsGeneralRefusal(Limitation cause, const absl::Status& refusal) {
          (absl::IsUnimplemented(refusal) || Mentions(refusal, RefusalTopic::kUnsupportedHeader));
 }
 
+nlohmann::json LimitationFields(const LimitationRecord& record) {
+  nlohmann::json fields = {{"url", record.url}, {"probed", record.probed}};
+  for (const LimitationRow& row : LimitationRows())
+    fields[row.name] = record.limitations.contains(row.limitation);
+  return fields;
+}
+
+absl::Status ChangeLimitations(client::Client& client, const std::string& name,
+                               const std::string& url,
+                               absl::FunctionRef<void(LimitationRecord&)> change) {
+  const client::Records records(client, kLimitationsDirectory);
+  return client::RepeatOnConflict([&]() -> absl::Status {
+    const absl::StatusOr<client::Records::Record> stored = records.Read(name);
+    if (absl::IsDataLoss(stored.status())) {
+      RETURN_IF_ERROR(records.Remove(name));
+    } else if (!absl::IsNotFound(stored.status())) {
+      RETURN_IF_ERROR(stored.status());
+    }
+    const LimitationRecord before = LimitationRecord::Parse(stored.ok() ? stored->text : "");
+    LimitationRecord after = before.url == url ? before : LimitationRecord{.url = url};
+    change(after);
+    if (after == before) return absl::OkStatus();
+    return records.Write(name, LimitationFields(after), stored.ok() ? stored->generation : 0);
+  });
+}
+
 }  // namespace
+
+absl::Span<const LimitationRow> LimitationRows() { return kLimitationRows; }
+
+const LimitationRow& RowOf(Limitation limitation) {
+  return *absl::c_find_if(kLimitationRows,
+                          [&](const LimitationRow& row) { return row.limitation == limitation; });
+}
+
+bool IsUnsupported(const absl::Status& refusal) {
+  return (absl::IsUnimplemented(refusal) || absl::IsInvalidArgument(refusal)) &&
+         absl::c_linear_search(kUnsupportedCodes, s3::importer::ErrorCodeOf(refusal));
+}
+
+Limitations DocumentedLimitations(absl::string_view url) {
+  return absl::EndsWithIgnoreCase(absl::StripSuffix(url, ":443"), ".r2.cloudflarestorage.com")
+             ? Limitations{Limitation::kUnequalParts}
+             : Limitations();
+}
 
 Limitations ReduceInAdvance(const Limitations& lacks, Upload& upload) {
   Limitations removed;
@@ -192,36 +213,6 @@ std::optional<Reduction> ReduceAfter(const absl::Status& refusal, Upload& upload
   }
   return std::nullopt;
 }
-
-namespace {
-
-nlohmann::json LimitationFields(const LimitationRecord& record) {
-  nlohmann::json fields = {{"url", record.url}, {"probed", record.probed}};
-  for (const LimitationRow& row : LimitationRows())
-    fields[row.name] = record.limitations.contains(row.limitation);
-  return fields;
-}
-
-absl::Status ChangeLimitations(client::Client& client, const std::string& name,
-                               const std::string& url,
-                               absl::FunctionRef<void(LimitationRecord&)> change) {
-  const client::Records records(client, kLimitationsDirectory);
-  return client::RepeatOnConflict([&]() -> absl::Status {
-    const absl::StatusOr<client::Records::Record> stored = records.Read(name);
-    if (absl::IsDataLoss(stored.status())) {
-      RETURN_IF_ERROR(records.Remove(name));
-    } else if (!absl::IsNotFound(stored.status())) {
-      RETURN_IF_ERROR(stored.status());
-    }
-    const LimitationRecord before = LimitationRecord::Parse(stored.ok() ? stored->text : "");
-    LimitationRecord after = before.url == url ? before : LimitationRecord{.url = url};
-    change(after);
-    if (after == before) return absl::OkStatus();
-    return records.Write(name, LimitationFields(after), stored.ok() ? stored->generation : 0);
-  });
-}
-
-}  // namespace
 
 LimitationRecord LimitationRecord::Parse(const std::string& text) {
   nlohmann::json fields = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);

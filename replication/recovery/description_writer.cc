@@ -37,6 +37,63 @@ namespace {
 constexpr absl::Duration kWorkPerDescription = absl::Seconds(10);
 constexpr uint32_t kFileRetries = 2;
 
+absl::Status ScanRestoredKinds(
+    client::Client& client, client::Cancellation& cancel,
+    absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted,
+    absl::FunctionRef<bool(const std::string&, client::Records::Record&&)> visit) {
+  for (const client::RecordKind& kind : client::RecordKinds()) {
+    if (!kind.restored) continue;
+    const client::ListOptions range{.prefix = kind.prefix(), .cancel = &cancel};
+    const auto selects = [&](const v1::ObjectInfo& object) {
+      return client::KindOfRecord(object.key()) == &kind && wanted(object);
+    };
+    RETURN_IF_ERROR(client::Records(client).Scan(range, selects, visit));
+  }
+  return absl::OkStatus();
+}
+
+// Returns the digest of the records that it has listed.
+absl::StatusOr<std::string> DescribeRecords(client::Client& client, client::Cancellation& cancel,
+                                            Description& description) {
+  std::map<std::string, v1::ObjectInfo> listed;
+  std::string digest;
+  const auto list = [&](const v1::ObjectInfo& object) {
+    AddToRecordDigest(object, digest);
+    listed[object.key()] = object;
+    return true;
+  };
+  const auto add = [&](const std::string& key, client::Records::Record&& stored) {
+    Description::Record& record = *description.add_records();
+    record.set_key(key);
+    record.set_text(std::move(stored.text));
+    record.set_unreadable(!stored.unreadable.ok());
+    if (listed[key].generation() == stored.generation)
+      *record.mutable_metadata() = listed[key].metadata();
+    listed.erase(key);
+    return true;
+  };
+  const auto read = [&] {
+    description.clear_records();
+    digest.clear();
+    return ScanRestoredKinds(client, cancel, list, add);
+  };
+  ASSIGN_OR_RETURN(const auto changing, ReadRightsConsistently(client, read));
+  client::SealingKeys keys(client);
+  for (Description::Record& record : *description.mutable_records()) {
+    if (changing.contains(record.key())) {
+      record.clear_text();
+      record.set_unreadable(true);
+    }
+    const std::optional<client::SealedSecret> sealed =
+        client::SealedSecretIn(record.key(), record.text());
+    if (!sealed.has_value()) continue;
+    ASSIGN_OR_RETURN(const auto opened, keys.Open(sealed->context, sealed->sealed));
+    record.set_unreadable(!opened.has_value());
+    if (opened.has_value()) record.set_secret(opened->plain);
+  }
+  return absl::BytesToHexString(digest);
+}
+
 class DescriptionWriter {
  public:
   DescriptionWriter(client::Client& client, const s3::StoreRule& rule,
@@ -179,10 +236,8 @@ class DescriptionWriter {
 
   absl::Status ContinueInventory(BucketCopy& copy) {
     v1::recovery_log::Inventory& next = *copy.mutable_next();
-    client::ListOptions list;
-    list.prefix = KeyPrefixOf(copy.bucket());
-    list.start_after = next.after_key();
-    list.cancel = &cancel_;
+    const client::ListOptions list{
+        .prefix = KeyPrefixOf(copy.bucket()), .start_after = next.after_key(), .cancel = &cancel_};
     std::optional<uint64_t> after;
     if (!list.start_after.empty()) after = next.after_generation();
     ASSIGN_OR_RETURN(const client::ListResult listed,
@@ -277,111 +332,6 @@ class DescriptionWriter {
   SteadyTime deadline_;
 };
 
-}  // namespace
-
-absl::StatusOr<Described> WriteDescription(client::Client& client, const s3::StoreRule& rule,
-                                           uint64_t unix_ms, client::Cancellation& cancel,
-                                           absl::FunctionRef<absl::Status()> go_on) {
-  ASSIGN_OR_RETURN(const client::SealingKeys::Keys keys, client::SealingKeys(client).Fetch());
-  if (keys.current.empty()) {
-    return MakeError(v1::REASON_NOT_SUPPORTED_YET,
-                     "the store has no sealing key; 'ballast secure' creates one");
-  }
-  ASSIGN_OR_RETURN(const s3::Destination destination,
-                   s3::Destinations(client).Open(rule.destination));
-  return DescriptionWriter(client, rule, destination, unix_ms, cancel, go_on).Run(keys.current);
-}
-
-namespace {
-
-absl::Status ScanRestoredKinds(
-    client::Client& client, client::Cancellation& cancel,
-    absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted,
-    absl::FunctionRef<bool(const std::string&, client::Records::Record&&)> visit) {
-  for (const client::RecordKind& kind : client::RecordKinds()) {
-    if (!kind.restored) continue;
-    client::ListOptions range;
-    range.prefix = kind.prefix();
-    range.cancel = &cancel;
-    const auto selects = [&](const v1::ObjectInfo& object) {
-      return client::KindOfRecord(object.key()) == &kind && wanted(object);
-    };
-    RETURN_IF_ERROR(client::Records(client).Scan(range, selects, visit));
-  }
-  return absl::OkStatus();
-}
-
-}  // namespace
-
-void AddToRecordDigest(const v1::ObjectInfo& object, std::string& digest) {
-  digest = security::Sha256(
-      absl::StrCat(digest, object.generation(), " ", object.modified_unix_ms(), " ", object.key()));
-}
-
-absl::StatusOr<std::string> DigestRecords(client::Client& client, client::Cancellation& cancel) {
-  std::string digest;
-  const auto add = [&digest](const v1::ObjectInfo& object) {
-    AddToRecordDigest(object, digest);
-    return false;
-  };
-  RETURN_IF_ERROR(ScanRestoredKinds(client, cancel, add, [](const auto&, auto&&) { return true; }));
-  return absl::BytesToHexString(digest);
-}
-
-absl::StatusOr<std::string> DescribeRecords(client::Client& client, client::Cancellation& cancel,
-                                            Description& description) {
-  std::map<std::string, v1::ObjectInfo> listed;
-  std::string digest;
-  const auto list = [&](const v1::ObjectInfo& object) {
-    AddToRecordDigest(object, digest);
-    listed[object.key()] = object;
-    return true;
-  };
-  const auto add = [&](const std::string& key, client::Records::Record&& stored) {
-    Description::Record& record = *description.add_records();
-    record.set_key(key);
-    record.set_text(std::move(stored.text));
-    record.set_unreadable(!stored.unreadable.ok());
-    if (listed[key].generation() == stored.generation)
-      *record.mutable_metadata() = listed[key].metadata();
-    listed.erase(key);
-    return true;
-  };
-  const auto read = [&] {
-    description.clear_records();
-    digest.clear();
-    return ScanRestoredKinds(client, cancel, list, add);
-  };
-  ASSIGN_OR_RETURN(const auto changing, ReadRightsConsistently(client, read));
-  client::SealingKeys keys(client);
-  for (Description::Record& record : *description.mutable_records()) {
-    if (changing.contains(record.key())) {
-      record.clear_text();
-      record.set_unreadable(true);
-    }
-    const std::optional<client::SealedSecret> sealed =
-        client::SealedSecretIn(record.key(), record.text());
-    if (!sealed.has_value()) continue;
-    ASSIGN_OR_RETURN(const auto opened, keys.Open(sealed->context, sealed->sealed));
-    record.set_unreadable(!opened.has_value());
-    if (opened.has_value()) record.set_secret(opened->plain);
-  }
-  return absl::BytesToHexString(digest);
-}
-
-std::string ResealedText(const Description::Record& record, const std::string& sealing_key) {
-  const std::optional<client::SealedSecret> sealed =
-      client::SealedSecretIn(record.key(), record.text());
-  if (!sealed.has_value() || !record.has_secret()) return record.text();
-  nlohmann::json whole = nlohmann::json::parse(record.text());
-  nlohmann::json& fields = client::FieldsOf(whole);
-  fields[fields.contains("sealed_secret") ? "sealed_secret" : "sealed_secrets"] =
-      absl::Base64Escape(security::Seal(sealing_key, sealed->context, record.secret()));
-  return client::RecordText(whole);
-}
-
-namespace {
-
 constexpr int kExactReadsMax = 10;
 constexpr int kRightsReadsMax = 30;
 
@@ -424,6 +374,45 @@ ChangedRights CompareRights(const RightsListing& before, const RightsListing& af
 }
 
 }  // namespace
+
+absl::StatusOr<Described> WriteDescription(client::Client& client, const s3::StoreRule& rule,
+                                           uint64_t unix_ms, client::Cancellation& cancel,
+                                           absl::FunctionRef<absl::Status()> go_on) {
+  ASSIGN_OR_RETURN(const client::SealingKeys::Keys keys, client::SealingKeys(client).Fetch());
+  if (keys.current.empty()) {
+    return MakeError(v1::REASON_NOT_SUPPORTED_YET,
+                     "the store has no sealing key; 'ballast secure' creates one");
+  }
+  ASSIGN_OR_RETURN(const s3::Destination destination,
+                   s3::Destinations(client).Open(rule.destination));
+  return DescriptionWriter(client, rule, destination, unix_ms, cancel, go_on).Run(keys.current);
+}
+
+void AddToRecordDigest(const v1::ObjectInfo& object, std::string& digest) {
+  digest = security::Sha256(
+      absl::StrCat(digest, object.generation(), " ", object.modified_unix_ms(), " ", object.key()));
+}
+
+absl::StatusOr<std::string> DigestRecords(client::Client& client, client::Cancellation& cancel) {
+  std::string digest;
+  const auto add = [&digest](const v1::ObjectInfo& object) {
+    AddToRecordDigest(object, digest);
+    return false;
+  };
+  RETURN_IF_ERROR(ScanRestoredKinds(client, cancel, add, [](const auto&, auto&&) { return true; }));
+  return absl::BytesToHexString(digest);
+}
+
+std::string ResealedText(const Description::Record& record, const std::string& sealing_key) {
+  const std::optional<client::SealedSecret> sealed =
+      client::SealedSecretIn(record.key(), record.text());
+  if (!sealed.has_value() || !record.has_secret()) return record.text();
+  nlohmann::json whole = nlohmann::json::parse(record.text());
+  nlohmann::json& fields = client::FieldsOf(whole);
+  fields[fields.contains("sealed_secret") ? "sealed_secret" : "sealed_secrets"] =
+      absl::Base64Escape(security::Seal(sealing_key, sealed->context, record.secret()));
+  return client::RecordText(whole);
+}
 
 absl::StatusOr<std::set<std::string>> ReadRightsConsistently(
     client::Client& client, absl::FunctionRef<absl::Status()> read) {

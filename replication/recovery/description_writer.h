@@ -37,10 +37,6 @@ void AddToRecordDigest(const v1::ObjectInfo& object, std::string& digest);
 // Changes whenever one of them does, also when it is sealed with another key. It reads none.
 absl::StatusOr<std::string> DigestRecords(client::Client& client, client::Cancellation& cancel);
 
-// Returns the digest of the records that it has listed.
-absl::StatusOr<std::string> DescribeRecords(client::Client& client, client::Cancellation& cancel,
-                                            Description& description);
-
 // The record's text for a store with this sealing key.
 std::string ResealedText(const Description::Record& record, const std::string& sealing_key);
 

@@ -61,6 +61,28 @@ constexpr size_t kSourceNameDigits = 16;
 constexpr size_t kFileBytesMax = MiB(32);  // Store::Call reads no more
 constexpr absl::Duration kFileSilenceMax = absl::Seconds(30);
 
+// Expirations are not pending changes, so the journal lacks them and only a new inventory shows
+// them.
+constexpr uint64_t kInventoryAgeMs = 86'400'000;
+constexpr uint64_t kIdleInventoryAgeMs =
+    30 * kInventoryAgeMs;  // nothing else replaces a damaged file
+constexpr uint64_t kRetiredMs = 7 * kInventoryAgeMs;
+constexpr int kRetiredMax = 2000;
+constexpr uint64_t kJournalFilesBase = 2000;
+constexpr uint64_t kJournalFilesPerPage = 10;
+constexpr uint64_t kJournalBytesBase = MiB(4);
+constexpr uint64_t kJournalBytesPerPage = KiB(4);  // a restore holds the journal in memory
+
+KeyState::Entries::iterator FindNullVersion(KeyState::Entries& entries) {
+  return absl::c_find_if(entries, [](const auto& one) { return one.second.version_id() == 0; });
+}
+
+void MoveEntry(KeyState::Entries& from, KeyState::Entries::iterator entry, KeyState::Entries& to) {
+  if (entry == from.end()) return;
+  to[entry->first] = std::move(entry->second);
+  from.erase(entry);
+}
+
 }  // namespace
 
 std::string TargetPrefix(uint64_t target) { return absl::StrFormat("%s%016x/", kTargets, target); }
@@ -228,8 +250,7 @@ absl::Status Journal::Write(const Keys& keys, absl::FunctionRef<absl::Status()> 
 }
 
 absl::StatusOr<bool> KeepsFilesHidden(s3::importer::Store& store) {
-  s3::importer::StoreRequest request;
-  request.silence_max = kFileSilenceMax;
+  s3::importer::StoreRequest request{.silence_max = kFileSilenceMax};
   ASSIGN_OR_RETURN(const auto buckets, store.CallWithRetries(request));
   if (s3::importer::HeaderOf(buckets.headers, "server") != "Ballast") return false;
   request.bucket = kUnbucketed;
@@ -277,12 +298,9 @@ absl::StatusOr<std::vector<RemoteFiles>> RemoteFiles::FindAll(s3::importer::Stor
 }
 
 s3::importer::StoreRequest RemoteFiles::Request(const std::string& name) const {
-  s3::importer::StoreRequest request;
-  request.bucket = bucket_;
-  request.key =
-      bucket_ == kUnbucketed ? absl::StrCat(s3::kRecoveryFilesPrefix, source_, "/", name) : name;
-  request.silence_max = kFileSilenceMax;
-  return request;
+  const std::string top =
+      bucket_ == kUnbucketed ? absl::StrCat(s3::kRecoveryFilesPrefix, source_, "/") : "";
+  return {.bucket = bucket_, .key = top + name, .silence_max = kFileSilenceMax};
 }
 
 absl::StatusOr<FileSizes> RemoteFiles::List(const std::string& prefix) const {
@@ -322,32 +340,6 @@ absl::Status RemoteFiles::Remove(const std::string& name) const {
     return absl::OkStatus();
   return store_->Call(file.With("DELETE")).status();
 }
-
-namespace {
-
-// Expirations are not pending changes, so the journal lacks them and only a new inventory shows
-// them.
-constexpr uint64_t kInventoryAgeMs = 86'400'000;
-constexpr uint64_t kIdleInventoryAgeMs =
-    30 * kInventoryAgeMs;  // nothing else replaces a damaged file
-constexpr uint64_t kRetiredMs = 7 * kInventoryAgeMs;
-constexpr int kRetiredMax = 2000;
-constexpr uint64_t kJournalFilesBase = 2000;
-constexpr uint64_t kJournalFilesPerPage = 10;
-constexpr uint64_t kJournalBytesBase = MiB(4);
-constexpr uint64_t kJournalBytesPerPage = KiB(4);  // a restore holds the journal in memory
-
-KeyState::Entries::iterator FindNullVersion(KeyState::Entries& entries) {
-  return absl::c_find_if(entries, [](const auto& one) { return one.second.version_id() == 0; });
-}
-
-void MoveEntry(KeyState::Entries& from, KeyState::Entries::iterator entry, KeyState::Entries& to) {
-  if (entry == from.end()) return;
-  to[entry->first] = std::move(entry->second);
-  from.erase(entry);
-}
-
-}  // namespace
 
 std::set<std::string> GenerationsIn(const FileSizes& files) {
   std::set<std::string> generations;

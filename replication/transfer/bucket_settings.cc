@@ -38,6 +38,105 @@ namespace {
 
 using setting::Import;
 
+// The statements that close a bucket until it has the source's policy. Being part of the policy, they outlast an
+// interruption, and disappear in the same write that sets it.
+constexpr char kNewBucketBarrier[] = "BallastImportOfNewBucket";
+constexpr char kImportBarrier[] = "BallastImport";
+constexpr char kImportedDenies[] = "BallastImportedDeny";
+
+std::string WithoutBarriers(const std::string& policy) {
+  return WithoutStatement(
+      WithoutStatement(WithoutStatement(policy, kImportedDenies), kNewBucketBarrier),
+      kImportBarrier);
+}
+
+// Absent if the store refuses to tell.
+absl::StatusOr<std::optional<std::string>> ReadShownSetting(const BucketJob& job, Store& store,
+                                                            const char* subresource) {
+  const absl::StatusOr<std::string> text = ReadSetting(job, store, subresource);
+  if (absl::IsUnavailable(text.status()) || absl::IsCancelled(text.status())) return text.status();
+  if (!text.ok()) return std::nullopt;
+  // A store without policies lists the bucket.
+  if (absl::string_view(subresource) == "policy" && absl::StartsWith(*text, "<")) return "";
+  return TranslateSetting(subresource, *text).text;
+}
+
+// MinIO applies a bucket's policy to anonymous requests only. Its Deny must not lock out applications here.
+absl::StatusOr<bool> SourcePolicyBindsUsers(const BucketJob& job) {
+  ASSIGN_OR_RETURN(const StoreReply reply,
+                   job.source.CallWithRetries(job.Request().With("GET", {{"policy", ""}})));
+  return HeaderOf(reply.headers, "server") != "MinIO" &&
+         HeaderOf(reply.headers, std::string(param::kPolicyScope.name)) != "anonymous";
+}
+
+// For writing `policy`, which stems from the source.
+absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
+  const std::string scope(param::kPolicyScope.name);
+  const bool denies = absl::StrContains(policy, "\"Deny\"");
+  if (!denies && !absl::StrContains(policy, "\"Condition\"")) return Headers();
+  ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
+  if (binds_users) return Headers();
+  if (denies) {
+    job.report.AddNote(job.bucket, "policy",
+                       "as in the source, it applies to anonymous requests only");
+  }
+  return Headers{{scope, "anonymous"}};
+}
+
+// The store's account and that of the import's key, or the bucket's owner if the key may not list buckets.
+absl::StatusOr<std::vector<std::string>> ImportersAccounts(const BucketJob& job) {
+  absl::StatusOr<StoreReply> reply = job.destination.CallWithRetries({});
+  if (!reply.ok())
+    reply = job.destination.CallWithRetries(job.Request().With("GET", {{"acl", ""}}));
+  RETURN_IF_ERROR(reply.status());
+  pugi::xml_document document;
+  document.load_string(reply->body.c_str());
+  return std::vector<std::string>{iam::kStoreAccount,
+                                  TextOf(document.document_element().child("Owner"), "ID")};
+}
+
+// Whether the source's key may not read a policy that would apply to users.
+absl::StatusOr<bool> SourceHidesPolicy(const BucketJob& job) {
+  const absl::Status status = ReadSetting(job, job.source, "policy").status();
+  if (absl::IsUnavailable(status)) return status;
+  if (!absl::IsPermissionDenied(status)) return false;
+  const absl::StatusOr<StoreReply> reply =
+      job.source.CallWithRetries(job.Request().With("GET", {{"versioning", ""}}));
+  return !reply.ok() || HeaderOf(reply->headers, "server") != "MinIO";
+}
+
+// Reports a failure if the destination has no key for the source's default encryption, `wanted`. Clears
+// `found`, the destination's, if it only stems from automatic encryption.
+absl::Status FitEncryption(const BucketJob& job, std::string& wanted, std::string& found) {
+  if (wanted == found) return absl::OkStatus();
+  if (job.source.is_on_disks() && found == EncryptionSetting{.uses_kms = true}.Document()) {
+    found.clear();
+  }
+  EncryptionSetting setting = EncryptionSetting::Load(wanted);
+  if (setting.uses_kms && !setting.key_id.empty() &&
+      !crypto::IsKeyName(crypto::KmsChoice{setting.key_id}.name())) {
+    setting.key_id.clear();  // as for its objects
+    wanted = setting.Document();
+  }
+  if (wanted.empty() || wanted == found || job.options.dry_run) return absl::OkStatus();
+  const StoreRequest probe = job.Request("encryption-probe");
+  const Headers mode = {
+      {std::string(param::kSse.name), setting.uses_kms ? kSseKmsAlgorithm : kSseS3Algorithm},
+      {std::string(param::kSseKmsKey.name), setting.key_id}};
+  Headers headers;
+  absl::Status usable = job.kms->AddEncryption(job.destination, probe, mode, headers);
+  if (usable.ok() && !setting.uses_kms) {
+    usable = TryEncryptedUpload(job.destination, probe, headers).status();
+    if (!absl::IsUnimplemented(usable)) return absl::OkStatus();  // setting it will show
+  }
+  // Without the default, the bucket would take plaintext after the switch.
+  if (IsMissingKmsKey(usable) || absl::IsUnimplemented(usable)) {
+    job.report.AddFailure(job.bucket, "", "",
+                          absl::StrCat("its default encryption: ", usable.message()));
+  }
+  return usable;
+}
+
 // A bucket's setting that an import has set follows the source in later runs, until somebody changes it
 // at the destination (catalog/FORMATS.md). Documents are translated ones.
 
@@ -52,7 +151,7 @@ std::string DigestOfSetting(const std::string& document) {
                                     .substr(0, kSettingDigestBytes));
 }
 
-// False before the first import.
+// Whether an import has left the setting `field` as `document`, which is empty for none. False before the first import.
 bool HasDigestOf(const BucketJob& job, const std::string& field, const std::string& document) {
   const auto& digests = job.origins->digests;
   const auto found = digests.find(field);
@@ -63,11 +162,6 @@ bool HasDigestOf(const BucketJob& job, const std::string& field, const std::stri
 void SetDigestOf(const BucketJob& job, const std::string& field, const std::string& document) {
   job.origins->digests.erase(field);
   if (!document.empty()) job.origins->digests[field] = DigestOfSetting(document);
-}
-
-// Whether an import has left the destination's setting as `document`, which is empty for none.
-bool IsImportedSetting(const BucketJob& job, const char* subresource, const std::string& document) {
-  return HasDigestOf(job, subresource, document);
 }
 
 // That is durable after the next SaveOrigins.
@@ -140,26 +234,15 @@ class Withdrawal {
   }
 
  private:
-  // Absent if the store refuses to tell.
-  absl::StatusOr<std::optional<std::string>> ReadFrom(Store& store, const char* subresource) {
-    const absl::StatusOr<std::string> text = ReadSetting(job_, store, subresource);
-    if (absl::IsUnavailable(text.status()) || absl::IsCancelled(text.status()))
-      return text.status();
-    if (!text.ok()) return std::nullopt;
-    // A store without policies lists the bucket.
-    if (absl::string_view(subresource) == "policy" && absl::StartsWith(*text, "<")) return "";
-    return TranslateSetting(subresource, *text).text;
-  }
-
   absl::StatusOr<SettingPair> Read(const char* subresource) {
     SettingPair pair;
-    ASSIGN_OR_RETURN(const auto stored, ReadFrom(job_.destination, subresource));
+    ASSIGN_OR_RETURN(const auto stored, ReadShownSetting(job_, job_.destination, subresource));
     pair.stored = stored.value_or("");
     if (!stored.has_value() || (pair.stored.empty() && job_.origins->store == nullptr)) return pair;
-    ASSIGN_OR_RETURN(pair.source, ReadFrom(job_.source, subresource));
+    ASSIGN_OR_RETURN(pair.source, ReadShownSetting(job_, job_.source, subresource));
     const bool is_policy = absl::string_view(subresource) == "policy";
     pair.own = is_policy ? WithoutBarriers(pair.stored) : pair.stored;
-    pair.is_imported = IsImportedSetting(job_, subresource, pair.own);
+    pair.is_imported = HasDigestOf(job_, subresource, pair.own);
     pair.source_is_same = pair.source.has_value() &&
                           HasDigestOf(job_, absl::StrCat(kSeenPrefix, subresource), *pair.source);
     return pair;
@@ -270,7 +353,7 @@ absl::Status TryCopySetting(const BucketJob& job, const setting::Row& row,
     NoteImportedSetting(job, row.subresource, found);
     return absl::OkStatus();
   }
-  const bool follows = IsImportedSetting(job, row.subresource, found);
+  const bool follows = HasDigestOf(job, row.subresource, found);
   const bool protects =
       row.import.how != Import::kAfterObjects || row.text() == &Bucket::object_lock;
   if (wanted.text.empty() && !(follows && (is_risky || !protects))) {
@@ -450,7 +533,7 @@ absl::Status SetFirstAcl(const BucketJob& job, const std::string& acl) {
 absl::Status PrepareNewBucket(BucketJob& job, const std::string& acl) {
   const bool names_users = ReadAclOfUsers(job).has_value();
   if (!(job.copies_acls || names_users) || job.options.dry_run) return CreateDestination(job, acl);
-  ASSIGN_OR_RETURN(const std::optional<std::string> policy, ReadSourcePolicy(job));
+  ASSIGN_OR_RETURN(const auto policy, ReadShownSetting(job, job.source, "policy"));
   const bool may_deny = !policy.has_value() || MayDeny(*policy);
   if (!may_deny && !names_users) return CreateDestination(job, acl);
   RETURN_IF_ERROR(CreateDestination(job, "private"));
@@ -460,7 +543,7 @@ absl::Status PrepareNewBucket(BucketJob& job, const std::string& acl) {
 
 // Closes it if public ACLs, or a policy that is going to be replaced, could publish what the source does not.
 absl::Status CloseExistingBucket(const BucketJob& job, const std::string& own, bool has_acls) {
-  ASSIGN_OR_RETURN(const std::optional<std::string> policy, ReadSourcePolicy(job));
+  ASSIGN_OR_RETURN(const auto policy, ReadShownSetting(job, job.source, "policy"));
   if (policy.has_value() && setting::IsEquivalent(*policy, own)) return absl::OkStatus();
   const bool is_replaced = job.replaces_policy && !policy.value_or("").empty();
   if (!own.empty() && !is_replaced) return absl::OkStatus();
@@ -526,7 +609,7 @@ absl::Status CloseIfPolicyIsHidden(const BucketJob& job) {
 // Users with a policy of their own need no ACL, so the source's Denies precede the objects.
 absl::Status CopyDenies(const BucketJob& job) {
   if (job.options.dry_run || job.source.is_on_disks()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const std::optional<std::string> policy, ReadSourcePolicy(job));
+  ASSIGN_OR_RETURN(const auto policy, ReadShownSetting(job, job.source, "policy"));
   if (!policy.has_value()) return CloseIfPolicyIsHidden(job);
   if (!MayDeny(*policy)) return absl::OkStatus();
   ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
@@ -566,6 +649,27 @@ void NoteIfSet(const BucketJob& job, const char* subresource, const char* name,
     job.report.AddNote(job.bucket, name,
                        absl::StrCat(advice, of_events ? ": " + DescribeEventRules(*document) : ""));
   }
+}
+
+// The last is a JSON escape, which could spell any of the others.
+constexpr absl::string_view kIdentityKeys[] = {"aws:userid",           "aws:username",
+                                               "aws:principalaccount", "aws:principalarn",
+                                               "aws:groups",           "\\u00"};
+
+// A promoted source keeps its policy's conditions from favoring some users. A document can only deny them.
+std::string WithStrangersDenied(const BucketJob& job, const StoreReply& reply) {
+  const std::string names(HeaderOf(reply.headers, "x-amz-ballast-policy-strangers"));
+  if (names.empty() || !IsValidUtf8(names)) return reply.body;
+  const std::string text = absl::AsciiStrToLower(reply.body);
+  const auto is_used = [&text](absl::string_view key) { return absl::StrContains(text, key); };
+  if (absl::c_none_of(kIdentityKeys, is_used) || !iam::ParsePolicy(reply.body, job.bucket).ok())
+    return reply.body;
+  job.report.AddNote(job.bucket, "namesakes",
+                     absl::StrCat("the policy gets a Deny for users whose names or groups meant "
+                                  "others before the source's promotion: ",
+                                  names));
+  const std::vector<std::string> users = absl::StrSplit(names, ' ', absl::SkipEmpty());
+  return WithBarrierFor(reply.body, job.bucket, "BallastNamesakes", users);
 }
 
 }  // namespace
@@ -681,8 +785,7 @@ absl::Status CloseRemovedBucket(BucketJob& job) {
   job.destination_exists = true;
   const absl::StatusOr<std::string> policy = ReadSetting(job, job.destination, "policy");
   if (!policy.ok()) return absl::IsNotFound(policy.status()) ? absl::OkStatus() : policy.status();
-  if (AllowsOf(*policy).empty() || !IsImportedSetting(job, "policy", *policy))
-    return absl::OkStatus();
+  if (AllowsOf(*policy).empty() || !HasDigestOf(job, "policy", *policy)) return absl::OkStatus();
   const std::string denies = Intersection(*policy, "");
   RETURN_IF_ERROR(WriteSetting(job, "policy", denies));
   job.report.AddNote(job.bucket, "policy",
@@ -690,31 +793,6 @@ absl::Status CloseRemovedBucket(BucketJob& job) {
   NoteImportedSetting(job, "policy", denies);
   return SaveOrigins(job);
 }
-
-namespace {
-
-// The last is a JSON escape, which could spell any of the others.
-constexpr absl::string_view kIdentityKeys[] = {"aws:userid",           "aws:username",
-                                               "aws:principalaccount", "aws:principalarn",
-                                               "aws:groups",           "\\u00"};
-
-// A promoted source keeps its policy's conditions from favoring some users. A document can only deny them.
-std::string WithStrangersDenied(const BucketJob& job, const StoreReply& reply) {
-  const std::string names(HeaderOf(reply.headers, "x-amz-ballast-policy-strangers"));
-  if (names.empty() || !IsValidUtf8(names)) return reply.body;
-  const std::string text = absl::AsciiStrToLower(reply.body);
-  const auto is_used = [&text](absl::string_view key) { return absl::StrContains(text, key); };
-  if (absl::c_none_of(kIdentityKeys, is_used) || !iam::ParsePolicy(reply.body, job.bucket).ok())
-    return reply.body;
-  job.report.AddNote(job.bucket, "namesakes",
-                     absl::StrCat("the policy gets a Deny for users whose names or groups meant "
-                                  "others before the source's promotion: ",
-                                  names));
-  const std::vector<std::string> users = absl::StrSplit(names, ' ', absl::SkipEmpty());
-  return WithBarrierFor(reply.body, job.bucket, "BallastNamesakes", users);
-}
-
-}  // namespace
 
 absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
                                         const char* subresource) {
@@ -730,36 +808,6 @@ absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
   return status;
 }
 
-absl::Status FitEncryption(const BucketJob& job, std::string& wanted, std::string& found) {
-  if (wanted == found) return absl::OkStatus();
-  if (job.source.is_on_disks() && found == EncryptionSetting{.uses_kms = true}.Document()) {
-    found.clear();
-  }
-  EncryptionSetting setting = EncryptionSetting::Load(wanted);
-  if (setting.uses_kms && !setting.key_id.empty() &&
-      !crypto::IsKeyName(crypto::KmsChoice{setting.key_id}.name())) {
-    setting.key_id.clear();  // as for its objects
-    wanted = setting.Document();
-  }
-  if (wanted.empty() || wanted == found || job.options.dry_run) return absl::OkStatus();
-  const StoreRequest probe = job.Request("encryption-probe");
-  const Headers mode = {
-      {std::string(param::kSse.name), setting.uses_kms ? kSseKmsAlgorithm : kSseS3Algorithm},
-      {std::string(param::kSseKmsKey.name), setting.key_id}};
-  Headers headers;
-  absl::Status usable = job.kms->AddEncryption(job.destination, probe, mode, headers);
-  if (usable.ok() && !setting.uses_kms) {
-    usable = TryEncryptedUpload(job.destination, probe, headers).status();
-    if (!absl::IsUnimplemented(usable)) return absl::OkStatus();  // setting it will show
-  }
-  // Without the default, the bucket would take plaintext after the switch.
-  if (IsMissingKmsKey(usable) || absl::IsUnimplemented(usable)) {
-    job.report.AddFailure(job.bucket, "", "",
-                          absl::StrCat("its default encryption: ", usable.message()));
-  }
-  return usable;
-}
-
 absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document,
                           Headers headers) {
   if (job.options.dry_run) return absl::OkStatus();
@@ -768,61 +816,6 @@ absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::st
   request.headers = std::move(headers);
   request.document = std::move(document);
   return job.destination.CallWithRetries(request).status();
-}
-
-std::string WithoutBarriers(const std::string& policy) {
-  return WithoutStatement(
-      WithoutStatement(WithoutStatement(policy, kImportedDenies), kNewBucketBarrier),
-      kImportBarrier);
-}
-
-absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
-  const std::string scope(param::kPolicyScope.name);
-  const bool denies = absl::StrContains(policy, "\"Deny\"");
-  if (!denies && !absl::StrContains(policy, "\"Condition\"")) return Headers();
-  ASSIGN_OR_RETURN(const bool binds_users, SourcePolicyBindsUsers(job));
-  if (binds_users) return Headers();
-  if (denies) {
-    job.report.AddNote(job.bucket, "policy",
-                       "as in the source, it applies to anonymous requests only");
-  }
-  return Headers{{scope, "anonymous"}};
-}
-
-absl::StatusOr<bool> SourcePolicyBindsUsers(const BucketJob& job) {
-  ASSIGN_OR_RETURN(const StoreReply reply,
-                   job.source.CallWithRetries(job.Request().With("GET", {{"policy", ""}})));
-  return HeaderOf(reply.headers, "server") != "MinIO" &&
-         HeaderOf(reply.headers, std::string(param::kPolicyScope.name)) != "anonymous";
-}
-
-absl::StatusOr<std::optional<std::string>> ReadSourcePolicy(const BucketJob& job) {
-  const absl::StatusOr<std::string> policy = ReadSetting(job, job.source, "policy");
-  if (absl::IsUnavailable(policy.status()) || absl::IsCancelled(policy.status()))
-    return policy.status();
-  if (!policy.ok()) return std::nullopt;
-  // A store without policies lists the bucket.
-  return absl::StartsWith(*policy, "<") ? std::string() : *policy;
-}
-
-absl::StatusOr<std::vector<std::string>> ImportersAccounts(const BucketJob& job) {
-  absl::StatusOr<StoreReply> reply = job.destination.CallWithRetries({});
-  if (!reply.ok())
-    reply = job.destination.CallWithRetries(job.Request().With("GET", {{"acl", ""}}));
-  RETURN_IF_ERROR(reply.status());
-  pugi::xml_document document;
-  document.load_string(reply->body.c_str());
-  return std::vector<std::string>{iam::kStoreAccount,
-                                  TextOf(document.document_element().child("Owner"), "ID")};
-}
-
-absl::StatusOr<bool> SourceHidesPolicy(const BucketJob& job) {
-  const absl::Status status = ReadSetting(job, job.source, "policy").status();
-  if (absl::IsUnavailable(status)) return status;
-  if (!absl::IsPermissionDenied(status)) return false;
-  const absl::StatusOr<StoreReply> reply =
-      job.source.CallWithRetries(job.Request().With("GET", {{"versioning", ""}}));
-  return !reply.ok() || HeaderOf(reply->headers, "server") != "MinIO";
 }
 
 }  // namespace ballast::s3::importer

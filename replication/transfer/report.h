@@ -171,12 +171,7 @@ struct BucketJob {
   // The source's takes the place of the destination's: by force_settings, or because that was imported.
   bool replaces_policy = options.force_settings;
 
-  StoreRequest Request(const std::string& key = "") const {
-    StoreRequest request;
-    request.bucket = bucket;
-    request.key = key;
-    return request;
-  }
+  StoreRequest Request(const std::string& key = "") const { return {.bucket = bucket, .key = key}; }
   StoreRequest VersionRequest(const std::string& key, const Entry& entry) const {
     return Request(key).With("GET", {{"versionId", entry.version_id}});
   }

@@ -448,6 +448,44 @@ class UploadSender {
   std::atomic<bool> has_opaque_etags_ = false;
 };
 
+constexpr absl::Duration kRetentionMin = absl::Seconds(2);
+
+std::string RetentionDate(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
+}
+
+absl::StatusOr<std::string> ReadLockDocument(Store& store, const StoreRequest& version,
+                                             const char* subresource) {
+  absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{subresource, ""}}));
+  const std::string code = ErrorCodeOf(reply.status());
+  // The last two are SeaweedFS's.
+  if (code == "NoSuchObjectLockConfiguration" || code == "NoSuchObjectLegalHold" ||
+      code == "ObjectLockConfigurationNotFoundError") {
+    return "";
+  }
+  RETURN_IF_ERROR(reply.status());
+  return std::move(reply->body);
+}
+
+StoreRequest AttributeRequest(const StoreRequest& version, const char* subresource,
+                              std::string document) {
+  StoreRequest request = version.With("PUT", {{subresource, ""}});
+  request.document = std::move(document);
+  return request;
+}
+
+StoreRequest LegalHoldRequest(const StoreRequest& version, bool held) {
+  return AttributeRequest(
+      version, "legal-hold",
+      absl::StrCat("<LegalHold><Status>", held ? "ON" : "OFF", "</Status></LegalHold>"));
+}
+
+StoreRequest RetentionRequest(const StoreRequest& version, std::string document, bool bypasses) {
+  StoreRequest request = AttributeRequest(version, "retention", std::move(document));
+  if (bypasses) request.headers["x-amz-bypass-governance-retention"] = "true";
+  return request;
+}
+
 }  // namespace
 
 absl::StatusOr<Uploaded> SendUpload(Store& destination, const Upload& upload) {
@@ -501,48 +539,6 @@ absl::StatusOr<std::string> FindUploadByFingerprint(Store& store, const StoreReq
   }
   return "";
 }
-
-namespace {
-
-constexpr absl::Duration kRetentionMin = absl::Seconds(2);
-
-std::string RetentionDate(absl::Time time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
-}
-
-absl::StatusOr<std::string> ReadLockDocument(Store& store, const StoreRequest& version,
-                                             const char* subresource) {
-  absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{subresource, ""}}));
-  const std::string code = ErrorCodeOf(reply.status());
-  // The last two are SeaweedFS's.
-  if (code == "NoSuchObjectLockConfiguration" || code == "NoSuchObjectLegalHold" ||
-      code == "ObjectLockConfigurationNotFoundError") {
-    return "";
-  }
-  RETURN_IF_ERROR(reply.status());
-  return std::move(reply->body);
-}
-
-StoreRequest AttributeRequest(const StoreRequest& version, const char* subresource,
-                              std::string document) {
-  StoreRequest request = version.With("PUT", {{subresource, ""}});
-  request.document = std::move(document);
-  return request;
-}
-
-StoreRequest LegalHoldRequest(const StoreRequest& version, bool held) {
-  return AttributeRequest(
-      version, "legal-hold",
-      absl::StrCat("<LegalHold><Status>", held ? "ON" : "OFF", "</Status></LegalHold>"));
-}
-
-StoreRequest RetentionRequest(const StoreRequest& version, std::string document, bool bypasses) {
-  StoreRequest request = AttributeRequest(version, "retention", std::move(document));
-  if (bypasses) request.headers["x-amz-bypass-governance-retention"] = "true";
-  return request;
-}
-
-}  // namespace
 
 bool IsCopiedHeader(absl::string_view name) {
   return AttributeOf(name).PassesAsIs(ObjectPath::kImport);

@@ -277,11 +277,7 @@ absl::StatusOr<api::Bucket> SetBucketClass(Call& call, const api::SetBucketClass
   return ReadBucket(call, request.bucket());
 }
 
-}  // namespace
-
 // The methods that run an operation of S3 on a bucket.
-
-namespace {
 
 struct BucketOperation {
   absl::string_view method;
@@ -460,18 +456,9 @@ absl::StatusOr<api::BucketSetting> SetBucketSetting(Call& call,
 }  // namespace
 
 void AddBucketMethods(Handlers& handlers) {
-  handlers.Add(ListBuckets);
-  handlers.Add(GetBucket);
-  handlers.Add(SetQuota);
-  handlers.Add(SetBucketLimits);
-  handlers.Add(SetBucketCompression);
-  handlers.Add(SetBucketClass);
-  handlers.Add(CreateBucket);
-  handlers.Add(CreateFork);
-  handlers.Add(DetachFork);
-  handlers.Add(RemoveBucket);
-  handlers.Add(GetBucketSetting);
-  handlers.Add(SetBucketSetting);
+  handlers.Add(ListBuckets, GetBucket, SetQuota, SetBucketLimits, SetBucketCompression,
+               SetBucketClass, CreateBucket, CreateFork, DetachFork, RemoveBucket, GetBucketSetting,
+               SetBucketSetting);
 }
 
 }  // namespace ballast::admin

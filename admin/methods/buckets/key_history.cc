@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/methods/buckets/key_history.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <thread>
@@ -24,13 +23,16 @@
 #include "common/env/optional_thread.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "common/types/objects/buckets.h"
 #include "protos/history.pb.h"
 #include "s3/api/objects/encryption.h"
 #include "s3/api/objects/put.h"
 
 namespace ballast::admin {
 namespace {
+
+constexpr size_t kRestoreThreads = 8;
+constexpr int kChunksAtOnce = 256;
+constexpr absl::Duration kRestoreProgressInterval = absl::Seconds(2);
 
 class KeyHistoryScan {
  public:
@@ -132,14 +134,6 @@ absl::Status ScanKeyHistory(Call& call, const KeySelection& keys, const s3::Entr
                             const KeyVisitor& visitor) {
   return KeyHistoryScan(call, keys, owner, visitor).Run();
 }
-
-namespace {
-
-constexpr size_t kRestoreThreads = 8;
-constexpr int kChunksAtOnce = 256;
-constexpr absl::Duration kRestoreProgressInterval = absl::Seconds(2);
-
-}  // namespace
 
 KeyRestorer::KeyRestorer(Call& call, s3::Bucket bucket)
     : call_(call),

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/buckets/bucket_status.h"
 
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +17,7 @@
 #include "admin/methods/buckets/key_history.h"
 #include "admin/methods/buckets/undo.h"
 #include "admin/methods/call.h"
+#include "admin/methods/cluster/methods.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/buckets/deleted_buckets.h"
 #include "catalog/buckets/forks.h"
@@ -28,19 +27,15 @@
 #include "catalog/objects/object_facts.h"
 #include "catalog/objects/restore_planners.h"
 #include "catalog/protocol/version_ids.h"
-#include "catalog/records/records.h"
 #include "client/object/object_lister.h"
 #include "client/object/versions.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/limits.h"
-#include "common/types/objects/buckets.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_views.pb.h"
-#include "protos/common.pb.h"
 #include "protos/history.pb.h"
-#include "protos/master_service.pb.h"
 
 namespace ballast::admin {
 namespace {
@@ -219,7 +214,10 @@ class Rewinder {
           s3::VersioningAdvice(bucket_.name));
     }
     RETURN_IF_ERROR(request_.snapshot().empty() ? RewindToTime() : RewindToSnapshot());
-    return Summarize();
+    api::RewindResponse response;
+    *response.mutable_result() = Totals();
+    response.mutable_result()->set_unchanged(keys_ - restored_ - deleted_ - failed_);
+    return stream_(response);
   }
 
  private:
@@ -228,9 +226,7 @@ class Rewinder {
   // Every key that the snapshot shows still has an entry, because the snapshot holds it.
   absl::Status RewindToSnapshot() {
     ASSIGN_OR_RETURN(const s3::Snapshot snapshot, s3::FindSnapshot(bucket_, request_.snapshot()));
-    client::ListOptions list;
-    list.prefix = selection_.prefix;
-    list.cancel = &call_.cancel;
+    client::ListOptions list{.prefix = selection_.prefix, .cancel = &call_.cancel};
     list.as_of.emplace().set_snapshot_id(snapshot.id);
     auto lister = call_.client.Lister(list);
     std::vector<v1::ObjectInfo> shown;
@@ -408,13 +404,6 @@ class Rewinder {
     return totals;
   }
 
-  absl::Status Summarize() {
-    api::RewindResponse response;
-    *response.mutable_result() = Totals();
-    response.mutable_result()->set_unchanged(keys_ - restored_ - deleted_ - failed_);
-    return stream_(response);
-  }
-
   Call& call_;
   const api::RewindRequest& request_;
   const KeySelection selection_;
@@ -465,13 +454,8 @@ absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status) {
 }
 
 void AddSnapshotMethods(Handlers& handlers) {
-  handlers.Add(CreateSnapshot);
-  handlers.Add(ListSnapshots);
-  handlers.Add(RemoveSnapshot);
-  handlers.Add(AddView);
-  handlers.Add(ListViews);
-  handlers.Add(RemoveView);
-  handlers.Add(Rewind);
+  handlers.Add(CreateSnapshot, ListSnapshots, RemoveSnapshot, AddView, ListViews, RemoveView,
+               Rewind);
 }
 
 }  // namespace ballast::admin

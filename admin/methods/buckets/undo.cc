@@ -59,7 +59,7 @@ absl::Status AuthorizeUndo(const Call& call, const s3::Bucket& bucket, bool is_d
 struct BucketsOfName {
   std::optional<s3::Bucket> current;
   std::optional<s3::DeletedBucket> restored_from;
-  std::vector<s3::DeletedBucket> deleted;
+  std::vector<s3::DeletedBucket> all_deleted;
 };
 
 absl::StatusOr<BucketsOfName> FindBucketsOfName(Call& call, const std::string& name) {
@@ -76,10 +76,83 @@ absl::StatusOr<BucketsOfName> FindBucketsOfName(Call& call, const std::string& n
         found.current->created_unix_ms == deleted.bucket.created_unix_ms) {
       found.restored_from = std::move(deleted);
     } else if (AuthorizeUndo(call, deleted.bucket, /*is_deleted=*/true).ok()) {
-      found.deleted.push_back(std::move(deleted));
+      found.all_deleted.push_back(std::move(deleted));
     }
   }
   return found;
+}
+
+// With the deleted bucket that a request means, or that had the name before.
+struct UndoTarget : BucketsOfName {
+  std::optional<s3::DeletedBucket> deleted;
+  bool means_deleted = false;
+
+  const s3::Bucket& bucket() const { return means_deleted ? deleted->bucket : *current; }
+  uint64_t deleted_revision() const {
+    const std::optional<s3::DeletedBucket>& record = means_deleted ? deleted : restored_from;
+    return record.has_value() ? record->bucket.generation : 0;
+  }
+};
+
+api::DeletedBucket DeletedBucketMessage(const s3::DeletedBucket& deleted) {
+  api::DeletedBucket message;
+  message.set_name(deleted.bucket.name);
+  message.set_id(VersionIdText(deleted.bucket.generation));
+  message.set_owner(std::string(s3::iam::NameOfAccount(s3::OwnerOf(deleted.bucket))));
+  message.set_created_unix_ms(deleted.bucket.created_unix_ms);
+  message.set_deleted_unix_ms(deleted.deleted_unix_ms());
+  message.set_expires_unix_ms(deleted.expires_unix_ms);
+  return message;
+}
+
+// `id` as in ListDeletedObjectsRequest. NOT_FOUND; FAILED_PRECONDITION for a view; as AuthorizeOwnersUndo.
+absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
+                                          const std::string& id) {
+  if (id == kAnyBucketId) return FindUndoTarget(call, name, "");
+  ASSIGN_OR_RETURN(BucketsOfName found, FindBucketsOfName(call, name));
+  UndoTarget target{std::move(found)};
+  const bool names_restored = target.restored_from.has_value() &&
+                              id == VersionIdText(target.restored_from->bucket.generation);
+  target.means_deleted = id.empty() ? !target.current.has_value() : !names_restored;
+  for (const s3::DeletedBucket& deleted : target.all_deleted) {
+    if (id.empty() || id == VersionIdText(deleted.bucket.generation)) {
+      target.deleted = deleted;
+      break;
+    }
+  }
+  if (target.means_deleted && !target.deleted.has_value()) {
+    return absl::NotFoundError(
+        id.empty()
+            ? absl::StrCat("the bucket '", name,
+                           "' does not exist, and was not deleted within its undo window")
+            : absl::StrCat("no deleted bucket '", name, "' has this id; see 'ballast deleted'"));
+  }
+  RETURN_IF_ERROR(AuthorizeUndo(call, target.bucket(), target.means_deleted));
+  if (!target.bucket().view.empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("'", name, "' is a read-only view, not a bucket"));
+  }
+  return target;
+}
+
+// As SelectKeys, but the bucket may be kUnbucketed, whose prefix is that of the whole key.
+absl::StatusOr<KeySelection> SelectDeletedKeys(const std::string& target, bool exact) {
+  const size_t slash = target.find('/');
+  if (target.substr(0, slash) != kUnbucketed) return SelectKeys(target, exact);
+  return KeySelection{kUnbucketed, slash == std::string::npos ? "" : target.substr(slash + 1),
+                      exact};
+}
+
+absl::StatusOr<s3::EntryOwner> FindEntryOwner(Call& call, const s3::Bucket& bucket,
+                                              uint64_t deleted_revision, const std::string& id) {
+  s3::EntryOwner owner{s3::PeriodsOf(bucket), deleted_revision, id == kAnyBucketId};
+  if (bucket.name != kUnbucketed && !owner.any_period) return owner;
+  // The right to one bucket does not cover these objects.
+  if (call.reach != Reach::kStore) return StoreKeyDenied();
+  if (bucket.name != kUnbucketed) return owner;
+  ASSIGN_OR_RETURN(const auto names, s3::Buckets(call.client, &call.cancel).ListNames());
+  owner.other_buckets.insert(names.begin(), names.end());
+  return owner;
 }
 
 // The state is that of the masters. If they lack the record's rules, settling them changes the record,
@@ -197,7 +270,7 @@ absl::StatusOr<api::ListDeletedBucketsResponse> ListDeletedBuckets(
     // One damaged record hides no other bucket.
     if (absl::IsDataLoss(found.status()) || absl::IsInvalidArgument(found.status())) continue;
     RETURN_IF_ERROR(found.status());
-    for (const s3::DeletedBucket& deleted : found->deleted) {
+    for (const s3::DeletedBucket& deleted : found->all_deleted) {
       api::DeletedBucket& message = *response.add_buckets() = DeletedBucketMessage(deleted);
       message.set_name_taken(found->current.has_value());
       if (store.retained_objects() == 0) continue;
@@ -207,119 +280,6 @@ absl::StatusOr<api::ListDeletedBucketsResponse> ListDeletedBuckets(
   }
   return response;
 }
-
-}  // namespace
-
-absl::Status AuthorizeOwnersUndo(const Grant& grant, const s3::Bucket& bucket, bool is_deleted) {
-  const s3::iam::BucketAccess access = s3::ParseAccess(bucket);
-  if (access.owner != grant.principal->id()) {
-    return absl::PermissionDeniedError(
-        "without admin:ListDeleted and admin:Undelete, users restore only in their own buckets");
-  }
-  const s3::iam::BucketAccess no_bucket;
-  for (const absl::string_view action : {"s3:ListBucket", "s3:GetObject", "s3:PutObject",
-                                         "s3:DeleteObjectVersion", "s3:CreateBucket"}) {
-    const bool creates = action == "s3:CreateBucket";
-    if (creates ? !is_deleted : action == "s3:DeleteObjectVersion" && !access.versioned) continue;
-    s3::iam::AccessRequest request{*grant.principal, *s3::iam::FindAction(action),
-                                   creates ? no_bucket : access, bucket.name};
-    request.context = grant.context;
-    request.every_object = !creates;
-    const s3::iam::Decision decision = s3::iam::Evaluate(std::move(request));
-    if (!decision.allowed)
-      return ActionDenied(absl::StrCat("undo needs ", action, " on the whole bucket"), decision);
-  }
-  return absl::OkStatus();
-}
-
-api::UndoState UndoStateOf(const s3::Bucket& bucket,
-                           const v1::GetHistoryResponse::Bucket& history) {
-  api::UndoState state;
-  state.set_window_ms(history.window_ms());
-  state.set_is_default(!s3::UndoWindowOf(bucket).value_or(s3::UndoWindow()).has_value());
-  state.set_complete_from_unix_ms(
-      std::max(history.complete_from_unix_ms(), s3::PeriodsOf(bucket).front()));
-  state.set_deleted_objects(history.deleted_entries());
-  state.set_deleted_bytes(history.deleted_bytes());
-  return state;
-}
-
-absl::StatusOr<api::UndoState> ReadUndoState(Call& call, const s3::Bucket& bucket,
-                                             const std::string& history_name) {
-  ASSIGN_OR_RETURN(const auto history,
-                   client::History(call.client, &call.cancel).Get({history_name}));
-  return UndoStateOf(bucket, history[0]);
-}
-
-api::DeletedBucket DeletedBucketMessage(const s3::DeletedBucket& deleted) {
-  api::DeletedBucket message;
-  message.set_name(deleted.bucket.name);
-  message.set_id(VersionIdText(deleted.bucket.generation));
-  message.set_owner(std::string(s3::iam::NameOfAccount(s3::OwnerOf(deleted.bucket))));
-  message.set_created_unix_ms(deleted.bucket.created_unix_ms);
-  message.set_deleted_unix_ms(deleted.deleted_unix_ms());
-  message.set_expires_unix_ms(deleted.expires_unix_ms);
-  return message;
-}
-
-absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
-                                          const std::string& id) {
-  if (id == kAnyBucketId) return FindUndoTarget(call, name, "");
-  ASSIGN_OR_RETURN(BucketsOfName found, FindBucketsOfName(call, name));
-  UndoTarget target;
-  target.current = std::move(found.current);
-  target.restored_from = std::move(found.restored_from);
-  const bool names_restored = target.restored_from.has_value() &&
-                              id == VersionIdText(target.restored_from->bucket.generation);
-  target.means_deleted = id.empty() ? !target.current.has_value() : !names_restored;
-  for (s3::DeletedBucket& deleted : found.deleted) {
-    if (id.empty() || id == VersionIdText(deleted.bucket.generation)) {
-      target.deleted = std::move(deleted);
-      break;
-    }
-  }
-  if (target.means_deleted && !target.deleted.has_value()) {
-    return absl::NotFoundError(
-        id.empty()
-            ? absl::StrCat("the bucket '", name,
-                           "' does not exist, and was not deleted within its undo window")
-            : absl::StrCat("no deleted bucket '", name, "' has this id; see 'ballast deleted'"));
-  }
-  RETURN_IF_ERROR(AuthorizeUndo(call, target.bucket(), target.means_deleted));
-  if (!target.bucket().view.empty()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("'", name, "' is a read-only view, not a bucket"));
-  }
-  return target;
-}
-
-absl::StatusOr<KeySelection> SelectDeletedKeys(const std::string& target, bool exact) {
-  const size_t slash = target.find('/');
-  if (target.substr(0, slash) != kUnbucketed) return SelectKeys(target, exact);
-  return KeySelection{kUnbucketed, slash == std::string::npos ? "" : target.substr(slash + 1),
-                      exact};
-}
-
-absl::StatusOr<s3::EntryOwner> FindEntryOwner(Call& call, const s3::Bucket& bucket,
-                                              uint64_t deleted_revision, const std::string& id) {
-  s3::EntryOwner owner{s3::PeriodsOf(bucket), deleted_revision, id == kAnyBucketId};
-  if (bucket.name != kUnbucketed && !owner.any_period) return owner;
-  // The right to one bucket does not cover these objects.
-  if (call.reach != Reach::kStore) return StoreKeyDenied();
-  if (bucket.name != kUnbucketed) return owner;
-  ASSIGN_OR_RETURN(const auto names, s3::Buckets(call.client, &call.cancel).ListNames());
-  owner.other_buckets.insert(names.begin(), names.end());
-  return owner;
-}
-
-void AddUndoMethods(Handlers& handlers) {
-  handlers.Add(SetUndoWindow);
-  handlers.Add(ListDeletedObjects);
-  handlers.Add(ListDeletedBuckets);
-  AddUndeleteMethod(handlers);
-}
-
-namespace {
 
 constexpr uint64_t kClockSkewMsMax = 2000;
 constexpr char kLastDeletionId[] = "last";
@@ -707,6 +667,49 @@ absl::Status Undelete(Call& call, const api::UndeleteRequest& request,
 
 }  // namespace
 
-void AddUndeleteMethod(Handlers& handlers) { handlers.Add(Undelete); }
+absl::Status AuthorizeOwnersUndo(const Grant& grant, const s3::Bucket& bucket, bool is_deleted) {
+  const s3::iam::BucketAccess access = s3::ParseAccess(bucket);
+  if (access.owner != grant.principal->id()) {
+    return absl::PermissionDeniedError(
+        "without admin:ListDeleted and admin:Undelete, users restore only in their own buckets");
+  }
+  const s3::iam::BucketAccess no_bucket;
+  for (const absl::string_view action : {"s3:ListBucket", "s3:GetObject", "s3:PutObject",
+                                         "s3:DeleteObjectVersion", "s3:CreateBucket"}) {
+    const bool creates = action == "s3:CreateBucket";
+    if (creates ? !is_deleted : action == "s3:DeleteObjectVersion" && !access.versioned) continue;
+    s3::iam::AccessRequest request{*grant.principal, *s3::iam::FindAction(action),
+                                   creates ? no_bucket : access, bucket.name};
+    request.context = grant.context;
+    request.every_object = !creates;
+    const s3::iam::Decision decision = s3::iam::Evaluate(std::move(request));
+    if (!decision.allowed)
+      return ActionDenied(absl::StrCat("undo needs ", action, " on the whole bucket"), decision);
+  }
+  return absl::OkStatus();
+}
+
+api::UndoState UndoStateOf(const s3::Bucket& bucket,
+                           const v1::GetHistoryResponse::Bucket& history) {
+  api::UndoState state;
+  state.set_window_ms(history.window_ms());
+  state.set_is_default(!s3::UndoWindowOf(bucket).value_or(s3::UndoWindow()).has_value());
+  state.set_complete_from_unix_ms(
+      std::max(history.complete_from_unix_ms(), s3::PeriodsOf(bucket).front()));
+  state.set_deleted_objects(history.deleted_entries());
+  state.set_deleted_bytes(history.deleted_bytes());
+  return state;
+}
+
+absl::StatusOr<api::UndoState> ReadUndoState(Call& call, const s3::Bucket& bucket,
+                                             const std::string& history_name) {
+  ASSIGN_OR_RETURN(const auto history,
+                   client::History(call.client, &call.cancel).Get({history_name}));
+  return UndoStateOf(bucket, history[0]);
+}
+
+void AddUndoMethods(Handlers& handlers) {
+  handlers.Add(SetUndoWindow, ListDeletedObjects, ListDeletedBuckets, Undelete);
+}
 
 }  // namespace ballast::admin

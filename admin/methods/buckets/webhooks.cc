@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/buckets/bucket_status.h"
 
-#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -14,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "admin/methods/cluster/methods.h"
 #include "admin/reports/event_report.h"
 #include "admin/request_checks.h"
 #include "catalog/buckets/buckets.h"
@@ -42,15 +41,6 @@ struct WebhookUse {
   api::Webhook backlog;
 };
 
-// The responses count each shard once.
-absl::StatusOr<std::vector<v1::GetEventBacklogResponse>> ReadEventBacklogs(Call& call) {
-  v1::GetEventBacklogRequest request;
-  request.set_exact(true);
-  request.set_qualified(true);
-  return client::AskAllShards<v1::GetEventBacklogResponse>(call.client.metadata(), request,
-                                                           call.control());
-}
-
 // By the name of the target.
 absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
   std::map<std::string, WebhookUse> uses;
@@ -62,7 +52,12 @@ absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
       uses[one.target()].buckets.insert(bucket.name);
     }
   }
-  ASSIGN_OR_RETURN(const auto responses, ReadEventBacklogs(call));
+  v1::GetEventBacklogRequest request;
+  request.set_exact(true);
+  request.set_qualified(true);
+  // The responses count each shard once.
+  ASSIGN_OR_RETURN(const auto responses, client::AskAllShards<v1::GetEventBacklogResponse>(
+                                             call.client.metadata(), request, call.control()));
   for (const auto& [name, backlog] : SumEventBacklogs(responses)) uses[name].backlog = backlog.sum;
   return uses;
 }
@@ -247,9 +242,7 @@ client::Findings FindEventBacklogs(client::Client& client, const client::CallCon
 }
 
 void AddWebhookMethods(Handlers& handlers) {
-  handlers.Add(AddWebhook);
-  handlers.Add(ListWebhooks);
-  handlers.Add(RemoveWebhook);
+  handlers.Add(AddWebhook, ListWebhooks, RemoveWebhook);
 }
 
 }  // namespace ballast::admin

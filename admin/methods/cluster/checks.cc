@@ -148,8 +148,7 @@ absl::Status Fsck(Call& call, const api::FsckRequest& request, Stream<v1::FsckRe
 absl::StatusOr<v1::ShardExplanation> ExplainShard(Call& call,
                                                   const api::ExplainShardRequest& wanted) {
   const uint32_t number = wanted.shard();
-  ASSIGN_OR_RETURN(const v1::QueryResponse cluster,
-                   call.AskController<v1::QueryResponse>(v1::QueryRequest()));
+  ASSIGN_OR_RETURN(const v1::QueryResponse cluster, call.QueryShards());
   const auto& owners = cluster.configuration().shard_owner();
   if (number >= static_cast<uint32_t>(owners.size())) {
     return absl::InvalidArgumentError(absl::StrCat("the cluster has ", owners.size(), " shards"));
@@ -301,17 +300,8 @@ absl::StatusOr<api::RepairAllResponse> RepairAll(Call& call, const api::RepairAl
 }  // namespace
 
 void AddCheckMethods(Handlers& handlers) {
-  handlers.Add(PurgeQuarantined);
-  handlers.Add(Fsck);
-  handlers.Add(ExplainShard);
-  handlers.Add(Explain);
-  handlers.Add(CheckBalance);
-  handlers.Add(PlanRebalance);
-  handlers.Add(StartRebalance);
-  handlers.Add(StopRebalance);
-  handlers.Add(WatchMaintenance);
-  handlers.Add(ListCopies);
-  handlers.Add(RepairAll);
+  handlers.Add(PurgeQuarantined, Fsck, ExplainShard, Explain, CheckBalance, PlanRebalance,
+               StartRebalance, StopRebalance, WatchMaintenance, ListCopies, RepairAll);
 }
 
 }  // namespace ballast::admin

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -159,10 +158,7 @@ absl::StatusOr<api::ChangedServers> LabelServers(Call& call,
 }  // namespace
 
 void AddClassMethods(Handlers& handlers) {
-  handlers.Add(ListClasses);
-  handlers.Add(SetClass);
-  handlers.Add(RemoveClass);
-  handlers.Add(LabelServers);
+  handlers.Add(ListClasses, SetClass, RemoveClass, LabelServers);
 }
 
 }  // namespace ballast::admin

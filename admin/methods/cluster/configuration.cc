@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/cluster/configuration.h"
-
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
 #include <grpcpp/support/sync_stream.h>
@@ -17,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "admin/methods/call.h"
+#include "admin/methods/cluster/methods.h"
 #include "admin/methods/integrations/methods.h"
 #include "catalog/config/minio_config.h"
 #include "catalog/records/records.h"
@@ -25,7 +24,6 @@
 #include "common/base/uuid.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/status_bridge.h"
-#include "common/types/error.h"
 #include "protos/admin_config.pb.h"
 #include "protos/cluster_service.pb.h"
 #include "s3/config/config_watch.h"
@@ -188,17 +186,6 @@ absl::Status FollowLog(Call& call, const api::FollowLogRequest& request,
   return absl::CancelledError("the call was cancelled");
 }
 
-}  // namespace
-
-void AddConfigMethods(Handlers& handlers) {
-  handlers.Add(ShowConfig);
-  handlers.Add(ChangeConfig);
-  handlers.Add(RestartNodes);
-  handlers.Add(FollowLog);
-}
-
-namespace {
-
 constexpr size_t kMergedResponsesMax = 1000;
 constexpr absl::Duration kMergeInterval = absl::Milliseconds(50);
 constexpr int kMergesPerKeepalive = 40;
@@ -208,8 +195,7 @@ constexpr absl::Duration kRefusedFollowRetryInterval = absl::Minutes(1);
 
 // An entry without an address stands for this process.
 absl::StatusOr<std::vector<v1::Node>> ListNodesToFollow(Call& call) {
-  ASSIGN_OR_RETURN(const auto cluster,
-                   call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest()));
+  ASSIGN_OR_RETURN(const auto cluster, call.ReadNodes());
   std::vector<v1::Node> nodes;
   for (const v1::Node& node : cluster.nodes()) {
     if (node.state() != v1::NODE_STATE_REMOVED && !node.address().empty()) nodes.push_back(node);
@@ -309,11 +295,7 @@ absl::Status MergeNodeStreams(Call& call, Request request, const Response& keepa
                               Stream<Response> stream) {
   request.clear_all_nodes();
   ASSIGN_OR_RETURN(const std::vector<v1::Node> nodes, ListNodesToFollow(call));
-  if (nodes.size() <= 1) {
-    return RunMethod(call, request, [&stream](const Message& response) {
-      return stream(static_cast<const Response&>(response));
-    });
-  }
+  if (nodes.size() <= 1) return FollowHere<Response>(call, request, stream);
   NodeStreams<Response> streams(call, request, keepalive, nodes);
   for (uint64_t merges = 1; !call.cancel.WaitFor(kMergeInterval); ++merges) {
     for (const Response& response : streams.Take()) RETURN_IF_ERROR(stream(response));
@@ -323,6 +305,10 @@ absl::Status MergeNodeStreams(Call& call, Request request, const Response& keepa
 }
 
 }  // namespace
+
+void AddConfigMethods(Handlers& handlers) {
+  handlers.Add(ShowConfig, ChangeConfig, RestartNodes, FollowLog);
+}
 
 absl::Status FollowAllNodes(Call& call, const api::TraceRequest& request,
                             Stream<api::TraceResponse> stream) {

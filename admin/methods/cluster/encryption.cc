@@ -230,10 +230,7 @@ absl::StatusOr<api::CreateKmsKeyResponse> CreateKmsKey(Call& call,
 }  // namespace
 
 void AddEncryptionMethods(Handlers& handlers) {
-  handlers.Add(GetEncryption);
-  handlers.Add(RotateEncryption);
-  handlers.Add(ListKmsKeys);
-  handlers.Add(CreateKmsKey);
+  handlers.Add(GetEncryption, RotateEncryption, ListKmsKeys, CreateKmsKey);
 }
 
 }  // namespace ballast::admin

@@ -102,8 +102,7 @@ class MemberCalls {
   }
 
   absl::StatusOr<v1::GetMembersResponse> Members() {
-    ASSIGN_OR_RETURN(const auto cluster,
-                     call_.AskController<v1::QueryResponse>(v1::QueryRequest()));
+    ASSIGN_OR_RETURN(const auto cluster, call_.QueryShards());
     std::vector<std::string> addresses;
     if (group_ == 0) {
       addresses = call_.controllers;
@@ -274,12 +273,8 @@ absl::Status CheckAnswers(Call& call, const v1::GroupInfo& group) {
   }
 }
 
-absl::StatusOr<v1::QueryResponse> QueryShards(Call& call) {
-  return call.AskController<v1::QueryResponse>(v1::QueryRequest());
-}
-
 absl::StatusOr<api::ShardMap> GetShardMap(Call& call, const api::GetShardMapRequest& request) {
-  ASSIGN_OR_RETURN(const v1::QueryResponse cluster, QueryShards(call));
+  ASSIGN_OR_RETURN(const v1::QueryResponse cluster, call.QueryShards());
   const auto count = static_cast<uint32_t>(cluster.configuration().shard_owner_size());
   for (const uint32_t shard : request.shards()) {
     if (shard >= count && count > 0)
@@ -298,7 +293,7 @@ absl::StatusOr<api::ShardChange> ChangeShards(Call& call, const Request& request
 
 absl::StatusOr<api::ShardChange> JoinGroup(Call& call, const api::JoinGroupRequest& wanted) {
   if (!wanted.force()) {
-    ASSIGN_OR_RETURN(const v1::QueryResponse cluster, QueryShards(call));
+    ASSIGN_OR_RETURN(const v1::QueryResponse cluster, call.QueryShards());
     for (const v1::MasterAddress& master : wanted.group().masters())
       RETURN_IF_ERROR(ValidateAddress(master.address()));
     if (wanted.group().masters_size() > kJoiningMastersMax)
@@ -375,7 +370,7 @@ absl::Status WatchMigrations(Call& call, const api::WatchMigrationsRequest& requ
   api::WatchMigrationsResponse response;
   absl::Status sent;
   client::ArrivalWait wait;
-  wait.query = [&] { return QueryShards(call); };
+  wait.query = [&] { return call.QueryShards(); };
   wait.concerns = [&](const v1::MovingShard& shard) { return IsWatched(request, shard); };
   wait.on_progress = [&](const client::ArrivalProgress& progress) {
     response.set_shards(progress.shards);
@@ -398,25 +393,10 @@ absl::Status WatchMigrations(Call& call, const api::WatchMigrationsRequest& requ
 }  // namespace
 
 void AddMemberMethods(Handlers& handlers) {
-  handlers.Add(ListMembers);
-  handlers.Add(ChangeMember);
-  handlers.Add(CreatePool);
-  handlers.Add(DeletePool);
-  handlers.Add(ListPools);
-  handlers.Add(GetPool);
-  handlers.Add(AddPoolServers);
-  handlers.Add(RemovePoolServers);
-  handlers.Add(DrainPoolServers);
-  handlers.Add(UndrainPoolServers);
-  handlers.Add(RouteKeys);
-  handlers.Add(GetShardMap);
-  handlers.Add(JoinGroup);
-  handlers.Add(RemoveGroup);
-  handlers.Add(SetGroupWeight);
-  handlers.Add(MoveShard);
-  handlers.Add(CancelShardMove);
-  handlers.Add(ListMigrations);
-  handlers.Add(WatchMigrations);
+  handlers.Add(ListMembers, ChangeMember, CreatePool, DeletePool, ListPools, GetPool,
+               AddPoolServers, RemovePoolServers, DrainPoolServers, UndrainPoolServers, RouteKeys,
+               GetShardMap, JoinGroup, RemoveGroup, SetGroupWeight, MoveShard, CancelShardMove,
+               ListMigrations, WatchMigrations);
 }
 
 }  // namespace ballast::admin

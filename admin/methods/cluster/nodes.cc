@@ -47,10 +47,6 @@ constexpr absl::Duration kLayoutReadLimit = absl::Seconds(2);
 constexpr absl::Duration kRemovalPoll = absl::Milliseconds(250);
 constexpr absl::Duration kRemovalReportInterval = absl::Seconds(3);
 
-absl::StatusOr<v1::ListNodesResponse> ReadNodes(Call& call) {
-  return call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
-}
-
 absl::StatusOr<v1::ListServersResponse> ListNodeServers(Call& call) {
   return call.client.metadata().AskAnyGroup<v1::ListServersResponse>(
       v1::ListServersRequest(), {&call.cancel, client::RetryLimits{.total = kServerListLimit}});
@@ -94,7 +90,7 @@ absl::Status OpenPrivateStore(Call& call, const std::string& address, bool secur
   if (!secured) RETURN_IF_ERROR(SecureCluster(call, api::SecureRequest()));
   std::vector<v1::Node> nodes;
   RETURN_IF_ERROR(call.Await(kMoveLimit, [&]() -> absl::Status {
-    ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
+    ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, call.ReadNodes());
     nodes = ActiveNodes(cluster);
     return nodes.empty() ? absl::UnavailableError("the machine has not registered; check its log")
                          : absl::OkStatus();
@@ -118,7 +114,7 @@ absl::Status OpenPrivateStore(Call& call, const std::string& address, bool secur
 
 absl::StatusOr<api::InviteResponse> Invite(Call& call, const api::InviteRequest& wanted) {
   ASSIGN_OR_RETURN(const absl::Duration valid, InvitationLifetime(wanted));
-  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
+  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, call.ReadNodes());
   const bool secured = cluster.mode() == v1::SECURITY_MODE_ENFORCED;
   if (!secured && call.client.cluster().accepts_anyone())
     return absl::FailedPreconditionError("the cluster is not secured; run 'ballast secure' first");
@@ -211,7 +207,7 @@ absl::StatusOr<v1::GetMembersResponse> AskControllers(Call& call,
 // controllers decide.
 absl::StatusOr<std::set<uint32_t>> FindDownNodes(Call& call, const v1::ListNodesResponse& cluster,
                                                  const v1::ListServersResponse& servers) {
-  ASSIGN_OR_RETURN(const auto current, call.AskController<v1::QueryResponse>(v1::QueryRequest()));
+  ASSIGN_OR_RETURN(const auto current, call.QueryShards());
   const auto controllers = AskControllers(call, current).value_or(v1::GetMembersResponse());
   std::set<uint32_t> down;
   for (const v1::Node& node : cluster.nodes()) {
@@ -272,8 +268,8 @@ absl::Status CheckNodeRemoval(Call& call, const v1::ListNodesResponse& cluster,
 }
 
 absl::StatusOr<api::ListNodesResponse> ListNodes(Call& call, const api::ListNodesRequest& request) {
-  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
-  ASSIGN_OR_RETURN(const auto current, call.AskController<v1::QueryResponse>(v1::QueryRequest()));
+  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, call.ReadNodes());
+  ASSIGN_OR_RETURN(const auto current, call.QueryShards());
   const v1::ListServersResponse servers = ListNodeServers(call).value_or(v1::ListServersResponse());
   const auto controllers = AskControllers(call, current);
   const auto leaders = AskGroupLeaders(call, cluster, current);
@@ -305,7 +301,7 @@ absl::StatusOr<api::ListNodesResponse> ListNodes(Call& call, const api::ListNode
 }
 
 absl::StatusOr<api::MayStopResponse> MayStop(Call& call, const api::MayStopRequest& request) {
-  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
+  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, call.ReadNodes());
   api::MayStopResponse response;
   if (cluster.nodes().empty()) {
     response.set_name(request.node());
@@ -337,7 +333,7 @@ api::NodeRemoval RemovalOf(const v1::Node& node, v1::NodeState state) {
 }
 
 absl::StatusOr<api::NodeRemoval> RemoveNode(Call& call, const api::RemoveNodeRequest& wanted) {
-  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
+  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, call.ReadNodes());
   ASSIGN_OR_RETURN(const v1::Node node, LookUpNode(cluster, wanted.node()));
   if (node.state() == v1::NODE_STATE_ACTIVE)
     RETURN_IF_ERROR(CheckNodeRemoval(call, cluster, node, wanted.force()));
@@ -367,7 +363,7 @@ absl::StatusOr<std::string> ExplainRemoval(Call& call, const v1::ListNodesRespon
     }
     break;  // each check reads all metadata, and the disks are removed in this order
   }
-  ASSIGN_OR_RETURN(const auto shards, call.AskController<v1::QueryResponse>(v1::QueryRequest()));
+  ASSIGN_OR_RETURN(const auto shards, call.QueryShards());
   evidence.shards_migrate = !shards.moving().empty();
   evidence.has_seat = absl::c_linear_search(shards.controllers(), node.address());
   for (const uint32_t group : client::NodeGroups(cluster.layout())) {
@@ -383,7 +379,7 @@ absl::Status WatchNodeRemoval(Call& call, const api::WatchNodeRemovalRequest& re
   while (true) {
     v1::ListNodesResponse cluster;
     RETURN_IF_ERROR(call.Await(call.timeout, [&]() -> absl::Status {
-      ASSIGN_OR_RETURN(cluster, ReadNodes(call));
+      ASSIGN_OR_RETURN(cluster, call.ReadNodes());
       return absl::OkStatus();
     }));
     const v1::Node* const node = client::FindNode(cluster, request.id());
@@ -408,11 +404,7 @@ absl::Status WatchNodeRemoval(Call& call, const api::WatchNodeRemovalRequest& re
 }  // namespace
 
 void AddNodeMethods(Handlers& handlers) {
-  handlers.Add(Invite);
-  handlers.Add(ListNodes);
-  handlers.Add(MayStop);
-  handlers.Add(RemoveNode);
-  handlers.Add(WatchNodeRemoval);
+  handlers.Add(Invite, ListNodes, MayStop, RemoveNode, WatchNodeRemoval);
 }
 
 absl::Status AddMasterGroups(Call& call, api::GetStatusResponse& response) {

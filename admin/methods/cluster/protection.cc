@@ -155,10 +155,7 @@ absl::StatusOr<api::SetReplicasResponse> SetReplicas(Call& call,
 }  // namespace
 
 void AddProtectionMethods(Handlers& handlers) {
-  handlers.Add(GetProtection);
-  handlers.Add(SetProtection);
-  handlers.Add(WatchProtection);
-  handlers.Add(SetReplicas);
+  handlers.Add(GetProtection, SetProtection, WatchProtection, SetReplicas);
 }
 
 }  // namespace ballast::admin

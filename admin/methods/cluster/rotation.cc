@@ -14,7 +14,6 @@
 #include "absl/time/time.h"
 #include "admin/methods/call.h"
 #include "admin/views.h"
-#include "catalog/identity/access_keys.h"
 #include "catalog/keys/envelope.h"
 #include "catalog/keys/key_ring_store.h"
 #include "catalog/keys/missing_keys.h"
@@ -192,14 +191,9 @@ void AddRotationStatus(Call& call, api::GetStatusResponse& status) {
 }
 
 void AddSealingKeyStatus(Call& call, api::GetStatusResponse& status) {
-  if (const auto finding = s3::FindMissingSealingKeys(call.client, &call.cancel)) {
-    AddStatusWarning(*finding, status);
-  }
-  if (const auto finding = s3::FindMasterKeyOnDisks(call.client, &call.cancel)) {
-    AddStatusWarning(*finding, status);
-  }
-  if (const auto finding = client::FindUnwrappedSealingKey(call.client, &call.cancel)) {
-    AddStatusWarning(*finding, status);
+  for (const auto find :
+       {s3::FindMissingSealingKeys, s3::FindMasterKeyOnDisks, client::FindUnwrappedSealingKey}) {
+    if (const auto finding = find(call.client, &call.cancel)) AddStatusWarning(*finding, status);
   }
   if (const auto advice = client::FindUncopiedSealingKey(call.client, &call.cancel)) {
     *status.add_findings() = *advice;  // notices come last
@@ -364,8 +358,7 @@ absl::StatusOr<api::IssueCredentialsResponse> IssueCredentials(
 absl::StatusOr<api::ListCredentialsResponse> ListCredentials(Call& call,
                                                              const api::ListCredentialsRequest&) {
   ASSIGN_OR_RETURN(const v1::GetTrustResponse trust, GetTrust(call));
-  ASSIGN_OR_RETURN(const auto cluster,
-                   call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest()));
+  ASSIGN_OR_RETURN(const auto cluster, call.ReadNodes());
   api::ListCredentialsResponse response;
   for (const v1::Principal& principal : cluster.principals())
     *response.add_credentials() = CredentialOf(principal);
@@ -397,12 +390,8 @@ absl::Status SecureCluster(Call& call, const api::SecureRequest& request) {
 }
 
 void AddSecurityMethods(Handlers& handlers) {
-  handlers.Add(GetKeyRotation);
-  handlers.Add(RotateKeys);
-  handlers.Add(Secure);
-  handlers.Add(IssueCredentials);
-  handlers.Add(ListCredentials);
-  handlers.Add(RevokeCredentials);
+  handlers.Add(GetKeyRotation, RotateKeys, Secure, IssueCredentials, ListCredentials,
+               RevokeCredentials);
 }
 
 }  // namespace ballast::admin

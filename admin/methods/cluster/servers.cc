@@ -59,7 +59,7 @@ std::string WithoutFinalSlash(const v1::Registry& registry, const std::string& w
 std::string WithHostOfNode(Call& call, const std::string& what) {
   const size_t colon = what.find(":/");
   if (colon == std::string::npos) return what;
-  const auto listed = call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
+  const auto listed = call.ReadNodes();
   if (!listed.ok()) return what;
   for (const v1::Node& node : listed->nodes()) {
     if (node.state() != v1::NODE_STATE_REMOVED && node.name() == what.substr(0, colon)) {
@@ -383,12 +383,7 @@ absl::StatusOr<v1::AddDiskResponse> AddDisk(Call& call, const api::AddDiskReques
 }  // namespace
 
 void AddServerMethods(Handlers& handlers) {
-  handlers.Add(ListServers);
-  handlers.Add(RemoveServers);
-  handlers.Add(DrainServers);
-  handlers.Add(UndrainServers);
-  handlers.Add(ReclaimSpace);
-  handlers.Add(AddDisk);
+  handlers.Add(ListServers, RemoveServers, DrainServers, UndrainServers, ReclaimSpace, AddDisk);
 }
 
 absl::StatusOr<v1::RegisteredServer> LookUpServer(Call& call, const v1::Registry& registry,

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "absl/algorithm/container.h"
 #include "admin/methods/call.h"
 
 #include <algorithm>
@@ -16,10 +17,12 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "admin/message_json.h"
-#include "admin/methods/buckets/bucket_status.h"
-#include "admin/methods/cluster/configuration.h"
 #include "admin/methods/cluster/methods.h"
+#include "admin/methods/replication/destinations.h"
 #include "admin/reports/cluster_reports.h"
+#include "admin/reports/replication_report.h"
+#include "admin/standby/entries.h"
+#include "admin/standby/progress.h"
 #include "admin/switchover/state.h"
 #include "admin/views.h"
 #include "catalog/buckets/buckets.h"
@@ -37,6 +40,7 @@
 #include "client/health/capacity.h"
 #include "client/health/findings.h"
 #include "client/master/grpc_master_api.h"
+#include "client/public/cancellation.h"
 #include "client/public/cluster_status.h"
 #include "client/public/options.h"
 #include "common/base/crc.h"
@@ -51,6 +55,7 @@
 #include "protos/admin_machines.pb.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_service.pb.h"
+#include "protos/findings.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "protos/versions.pb.h"
 #include "replication/progress.h"
@@ -205,6 +210,17 @@ std::vector<StatusPart> StartRecordChecks(Call& call) {
   return parts;
 }
 
+void AddLackOfSettings(Call& call, const api::ReplicationStatus& replication,
+                       api::GetStatusResponse& response) {
+  const auto sends_all = [](const api::CopySource& source) { return source.bucket().empty(); };
+  if (absl::c_none_of(replication.sources(), sends_all)) return;
+  if (standby::HasEntries(call.client, &call.cancel).value_or(true)) return;
+  *response.add_findings() = client::MakeFinding(
+      v1::Finding::CODE_COPY_LIMITED, v1::Finding::SEVERITY_NOTICE, {},
+      "this copy lacks the source's users, keys and bucket settings, which need its admin API",
+      client::Remedy{"see why at the source", "ballast replicate status"});
+}
+
 void AddFenceNotice(Call& call, api::GetStatusResponse& status) {
   const absl::StatusOr<v1::WriteFence> fence = client::ReadWriteFence(call.client, &call.cancel);
   if (!fence.ok() || fence->state() != v1::WriteFence::STATE_MOVED) return;
@@ -341,17 +357,22 @@ absl::Status Trace(Call& call, const api::TraceRequest& request,
 
 }  // namespace
 
+void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse& response) {
+  RunBriefly(call, timeout, [&](Call& brief) {
+    AddSnapshotStatus(brief, response).IgnoreError();
+    auto replication = s3::MeasureAllProgress(call.client, &brief.cancel);
+    if (replication.ok() && replication->has_value()) {
+      standby::AddProgress(call.client, "", 0, **replication, &brief.cancel).IgnoreError();
+      AddLimitations(brief, **replication);
+      AddLackOfSettings(brief, **replication, response);
+      AddReplicationStatus(**replication, response);
+    }
+  });
+}
+
 void AddStatusMethods(Handlers& handlers) {
-  handlers.Add(Describe);
-  handlers.Add(GetStatus);
-  handlers.Add(GetSettings);
-  handlers.Add(UpdateSettings);
-  handlers.Add(Backup);
-  handlers.Add(ResetRecord);
-  handlers.Add(GetClock);
-  handlers.Add(ConfirmClock);
-  handlers.Add(ConfirmCopy);
-  handlers.Add(Trace);
+  handlers.Add(Describe, GetStatus, GetSettings, UpdateSettings, Backup, ResetRecord, GetClock,
+               ConfirmClock, ConfirmCopy, Trace);
 }
 
 }  // namespace ballast::admin

@@ -2,7 +2,6 @@
 #include "admin/methods/identity/effective_rights.h"
 
 #include <array>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
@@ -31,9 +30,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
-#include "common/types/objects/buckets.h"
 #include "protos/errors.pb.h"
-#include "protos/master_service.pb.h"
 #include "s3/api/access/rights.h"
 #include "s3/operations.h"
 
@@ -65,9 +62,20 @@ std::vector<std::string> SampleResources(const std::string& policy, const std::s
   return samples;
 }
 
-void AddSampleKeys(const std::string& policy, const std::string& account,
-                   std::set<std::string>& keys) {
-  for (const std::string& resource : SampleResources(policy, account)) {
+// The same for all policies of the principal.
+std::vector<std::string> SampleResources(const iam::Principal& principal) {
+  std::vector<std::string> all;
+  const auto add = [&](const iam::Policy* policy) {
+    if (policy != nullptr) all.append_range(SampleResources(policy->text, principal.account));
+  };
+  add(principal.policy.get());
+  add(principal.key_policy.get());
+  for (const iam::AttachedPolicy& one : principal.attached) add(one.policy.get());
+  return all;
+}
+
+void AddSampleKeys(const std::vector<std::string>& resources, std::set<std::string>& keys) {
+  for (const std::string& resource : resources) {
     const size_t slash = resource.find('/');
     if (slash != std::string::npos) keys.insert(resource.substr(slash + 1));
   }
@@ -79,10 +87,11 @@ iam::Context PlainRequestContext(absl::Time now, iam::Context context) {
   return context;
 }
 
-BucketRights RightsIn(const iam::Principal& principal, const Bucket& bucket,
-                      std::set<std::string> keys, const iam::Context& context) {
-  AddSampleKeys(bucket.policy, principal.account, keys);
-  BucketRights rights{bucket.name, {}, {}};
+v1::admin::BucketRights RightsIn(const iam::Principal& principal, const Bucket& bucket,
+                                 std::set<std::string> keys, const iam::Context& context) {
+  AddSampleKeys(SampleResources(bucket.policy, principal.account), keys);
+  v1::admin::BucketRights rights;
+  rights.set_bucket(bucket.name);
   for (const auto& [word, name] : kSummarizedActions) {
     const iam::Action& action = *iam::FindAction(name);
     size_t allowed = 0;
@@ -100,57 +109,34 @@ BucketRights RightsIn(const iam::Principal& principal, const Bucket& bucket,
       allowed += iam::Evaluate(std::move(request)).allowed ? 1 : 0;
     }
     if (allowed > 0)
-      (allowed == keys.size() ? rights.everywhere : rights.in_part).emplace_back(word);
+      *(allowed == keys.size() ? rights.add_all_keys() : rights.add_some_keys()) = word;
   }
   return rights;
 }
 
 }  // namespace
 
-std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
-                                          const std::string& policy,
-                                          const std::vector<Bucket>& buckets, absl::Time now,
-                                          const iam::Context& known) {
+google::protobuf::RepeatedPtrField<v1::admin::BucketRights> EffectiveRights(
+    const iam::Principal& principal, const std::vector<Bucket>& buckets, absl::Time now,
+    const iam::Context& known) {
   const iam::Context context = PlainRequestContext(now, known);
   std::set<std::string> keys = {kUnnamedKey};
-  AddSampleKeys(policy, principal.account, keys);
-  if (principal.key_policy != nullptr)
-    AddSampleKeys(principal.key_policy->text, principal.account, keys);
-  for (const iam::AttachedPolicy& one : principal.attached)
-    AddSampleKeys(one.policy->text, principal.account, keys);
+  AddSampleKeys(SampleResources(principal), keys);
   const iam::BucketSieve sieve(principal);
-  std::vector<BucketRights> all;
+  google::protobuf::RepeatedPtrField<v1::admin::BucketRights> all;
   for (const Bucket& bucket : buckets) {
     if (bucket.access == nullptr) continue;  // its record is unreadable
     if (!sieve.Passes(bucket.name, *bucket.access)) continue;
-    BucketRights rights = RightsIn(principal, bucket, keys, context);
-    if (!rights.everywhere.empty() || !rights.in_part.empty()) all.push_back(std::move(rights));
+    v1::admin::BucketRights rights = RightsIn(principal, bucket, keys, context);
+    if (!rights.all_keys().empty() || !rights.some_keys().empty()) all.Add(std::move(rights));
   }
   return all;
 }
 
-void AddRightsMessages(const iam::Principal& principal, const std::vector<Bucket>& buckets,
-                       absl::Time now,
-                       google::protobuf::RepeatedPtrField<v1::admin::BucketRights>& out) {
-  const std::string own = principal.policy == nullptr ? "" : principal.policy->text;
-  for (const BucketRights& one : EffectiveRights(principal, own, buckets, now)) {
-    v1::admin::BucketRights& message = *out.Add();
-    message.set_bucket(one.bucket);
-    message.mutable_all_keys()->Add(one.everywhere.begin(), one.everywhere.end());
-    message.mutable_some_keys()->Add(one.in_part.begin(), one.in_part.end());
-  }
-}
-
 bool MayCreateBuckets(const iam::Principal& principal, absl::Time now, const iam::Context& known) {
   std::set<std::string> names = {kUnnamedKey};
-  const auto add_names = [&](const iam::Policy& policy) {
-    for (const std::string& resource : SampleResources(policy.text, principal.account)) {
-      names.insert(resource.substr(0, resource.find('/')));
-    }
-  };
-  if (principal.policy != nullptr) add_names(*principal.policy);
-  if (principal.key_policy != nullptr) add_names(*principal.key_policy);
-  for (const iam::AttachedPolicy& one : principal.attached) add_names(*one.policy);
+  for (const std::string& resource : SampleResources(principal))
+    names.insert(resource.substr(0, resource.find('/')));
   const iam::BucketAccess no_bucket;
   for (const std::string& name : names) {
     iam::AccessRequest request{principal, *iam::FindAction("s3:CreateBucket"), no_bucket, name};
@@ -167,7 +153,7 @@ bool IsPublicBucket(const Bucket& bucket, absl::Time now) {
     return true;
   const iam::Principal anonymous;
   return iam::BucketSieve(anonymous).Passes(bucket.name, access) &&
-         !EffectiveRights(anonymous, "", {bucket}, now).empty();
+         !EffectiveRights(anonymous, {bucket}, now).empty();
 }
 
 }  // namespace ballast::s3

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -15,19 +14,12 @@ namespace ballast::s3 {
 
 // Summaries of what the evaluator allows. Pure.
 
-// What a principal may do in one bucket, for a request without TLS, tags or a source address.
-struct BucketRights {
-  std::string bucket;
-  std::vector<std::string> everywhere;  // of "list", "read", "write" and "delete"
-  std::vector<std::string> in_part;     // allowed only for some keys
-};
-
-// Leaves out the buckets in which it may do nothing. `policy` is the text of the user's policy. The
-// ACLs of single objects are not considered. `known` has the condition keys of a real request, if there is one.
-std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
-                                          const std::string& policy,
-                                          const std::vector<Bucket>& buckets, absl::Time now,
-                                          const iam::Context& known = {});
+// What a principal may do in each bucket, for a request without TLS, tags or a source address.
+// Leaves out the buckets in which it may do nothing. The ACLs of single objects are not considered.
+// `known` has the condition keys of a real request, if there is one.
+google::protobuf::RepeatedPtrField<v1::admin::BucketRights> EffectiveRights(
+    const iam::Principal& principal, const std::vector<Bucket>& buckets, absl::Time now,
+    const iam::Context& known = {});
 
 // Whether it may create a bucket of some name.
 bool MayCreateBuckets(const iam::Principal& principal, absl::Time now,
@@ -35,11 +27,6 @@ bool MayCreateBuckets(const iam::Principal& principal, absl::Time now,
 
 // Whether anonymous clients may do something in it, possibly under a condition.
 bool IsPublicBucket(const Bucket& bucket, absl::Time now);
-
-// Appends the principal's EffectiveRights.
-void AddRightsMessages(const iam::Principal& principal, const std::vector<Bucket>& buckets,
-                       absl::Time now,
-                       google::protobuf::RepeatedPtrField<v1::admin::BucketRights>& out);
 
 }  // namespace ballast::s3
 

@@ -8,7 +8,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/time.h"
 #include "admin/methods/call.h"
 #include "admin/methods/edited.h"
 #include "admin/methods/identity/effective_rights.h"
@@ -25,7 +24,6 @@
 #include "catalog/policy/policy.h"
 #include "catalog/protocol/request.h"
 #include "catalog/protocol/response.h"
-#include "catalog/protocol/s3_error.h"
 #include "catalog/records/records.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -188,7 +186,7 @@ absl::StatusOr<api::ListUsersResponse> ListUsers(Call& call, const api::ListUser
     if (client::IsUnreadableRecord(principal.status())) continue;
     RETURN_IF_ERROR(principal.status());
     message.set_may_create_buckets(s3::MayCreateBuckets(*principal, RealClock().WallNow()));
-    s3::AddRightsMessages(*principal, buckets, RealClock().WallNow(), *message.mutable_rights());
+    *message.mutable_rights() = s3::EffectiveRights(*principal, buckets, RealClock().WallNow());
   }
   return response;
 }
@@ -342,23 +340,6 @@ absl::StatusOr<api::GetPolicyResponse> GetPolicy(Call& call, const api::GetPolic
   return response;
 }
 
-}  // namespace
-
-void AddIdentityMethods(Handlers& handlers) {
-  handlers.Add(CreateUser);
-  handlers.Add(GetUser);
-  handlers.Add(UpdateUser);
-  handlers.Add(SetUserLimits);
-  handlers.Add(ListUsers);
-  handlers.Add(RemoveUser);
-  handlers.Add(AssignBucket);
-  handlers.Add(SetPolicy);
-  handlers.Add(RemovePolicy);
-  handlers.Add(GetPolicy);
-}
-
-namespace {
-
 s3::oidc::Provider OpenIdProviderOf(const api::PutOpenIdProviderRequest& request) {
   s3::oidc::Provider provider{
       .name = request.name(),
@@ -468,10 +449,10 @@ absl::StatusOr<api::RemoveOpenIdProviderResponse> RemoveOpenIdProvider(
 
 }  // namespace
 
-void AddOpenIdMethods(Handlers& handlers) {
-  handlers.Add(PutOpenIdProvider);
-  handlers.Add(ListOpenIdProviders);
-  handlers.Add(RemoveOpenIdProvider);
+void AddIdentityMethods(Handlers& handlers) {
+  handlers.Add(CreateUser, GetUser, UpdateUser, SetUserLimits, ListUsers, RemoveUser, AssignBucket,
+               SetPolicy, RemovePolicy, GetPolicy, PutOpenIdProvider, ListOpenIdProviders,
+               RemoveOpenIdProvider);
 }
 
 }  // namespace ballast::admin

@@ -17,7 +17,6 @@
 #include "admin/methods/call.h"
 #include "admin/methods/identity/identity_plan.h"
 #include "admin/methods/ldap/entries.h"
-#include "admin/methods/ldap/methods.h"
 #include "admin/rate_limits.h"
 #include "catalog/documents/interim_policy.h"
 #include "catalog/documents/setting_plan.h"
@@ -27,6 +26,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "protos/admin_identities.pb.h"
+#include "s3/integrations/ldap/accounts.h"
 #include "s3/integrations/ldap/person.h"
 
 namespace ballast::admin {
@@ -100,6 +100,13 @@ absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
   return std::move(plan.report);
 }
 
+api::OriginEntry OriginMessage(const std::string& name, const s3::FieldDigests& digests) {
+  api::OriginEntry entry;
+  entry.set_name(name);
+  if (!digests.empty()) entry.set_digests(JsonText(Json(digests)));
+  return entry;
+}
+
 // What the starts have supplied is never returned, because it includes the digests of the store's secrets.
 absl::StatusOr<api::RecordOriginResponse> RecordOrigin(Call& call,
                                                        const api::RecordOriginRequest& request) {
@@ -139,7 +146,66 @@ absl::Status AddStoredMappings(client::Client& client, StoredIdentities& stored)
   return absl::OkStatus();
 }
 
+using google::protobuf::FieldDescriptor;
+
+constexpr char kExistenceField[] = "exists";
+constexpr char kMemberField[] = "members ";
+// They say what an entry is, or an import does not change them.
+constexpr absl::string_view kFixedFields[] = {"user", "group", "incarnation", "ldap",
+                                              "only_allows"};
+
+std::string ComparableValue(const Message& entry, const FieldDescriptor& field) {
+  const auto& values = *entry.GetReflection();
+  if (field.cpp_type() == FieldDescriptor::CPPTYPE_BOOL)
+    return values.GetBool(entry, &field) ? "true" : "";
+  if (field.cpp_type() == FieldDescriptor::CPPTYPE_UINT64) {
+    const uint64_t number = values.GetUInt64(entry, &field);
+    return number == 0 ? "" : absl::StrCat(number);
+  }
+  if (field.cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
+    // MinIO orders the actions of a policy differently in each export.
+    const std::string text = values.GetString(entry, &field);
+    return field.name() == "policy" ? s3::setting::CanonicalForm(text) : text;
+  }
+  const Message& inner = values.GetMessage(entry, &field);
+  if (field.message_type() == api::RateLimits::descriptor()) {
+    const RateLimits limits = MergeLimits(static_cast<const api::RateLimits&>(inner));
+    return limits.any() ? LimitsMessage(limits).SerializeAsString() : "";
+  }
+  if (field.message_type() != api::Identities::Names::descriptor())
+    return inner.SerializeAsString();
+  const auto& names = static_cast<const api::Identities::Names&>(inner).names();
+  return absl::StrJoin(std::set<std::string>(names.begin(), names.end()), "\n");
+}
+
 }  // namespace
+
+absl::StatusOr<MappingEntries> ReadMappingEntries(client::Client& client) {
+  ASSIGN_OR_RETURN(const s3::ldap::Mappings stored, s3::ldap::ReadMappings(client));
+  MappingEntries entries;
+  for (const bool group : {false, true}) {
+    for (const auto& [key, mapping] : group ? stored.groups : stored.users) {
+      api::Identities::Mapping& entry = entries[MappingName(mapping.dn, group)];
+      entry.set_dn(mapping.dn);
+      entry.set_group(group);
+      for (const std::string& name : mapping.policies) entry.mutable_policies()->add_names(name);
+    }
+  }
+  return entries;
+}
+
+absl::Status WriteMappingEntries(client::Client& client, const api::Identities::Mappings& changes) {
+  if (changes.mappings().empty()) return absl::OkStatus();
+  return s3::ldap::ChangeMappings(client, [&changes](s3::ldap::Mappings& stored) -> absl::Status {
+    for (const api::Identities::Mapping& entry : changes.mappings()) {
+      ASSIGN_OR_RETURN(
+          s3::ldap::Mapping* const mapping,
+          s3::ldap::MappingOf(entry.group() ? stored.groups : stored.users, entry.dn()));
+      mapping->policies.assign(entry.policies().names().begin(), entry.policies().names().end());
+    }
+    return absl::OkStatus();
+  });
+}
 
 absl::StatusOr<StoredIdentities> ReadIdentities(client::Client& client) {
   StoredIdentities stored;
@@ -227,46 +293,8 @@ absl::Status WriteIdentities(client::Client& client, const api::Identities& chan
 }
 
 void AddIdentityTransferMethods(Handlers& handlers) {
-  handlers.Add(ExportIdentities);
-  handlers.Add(ImportIdentities);
-  handlers.Add(RecordOrigin);
+  handlers.Add(ExportIdentities, ImportIdentities, RecordOrigin);
 }
-
-namespace {
-
-using google::protobuf::FieldDescriptor;
-
-constexpr char kExistenceField[] = "exists";
-constexpr char kMemberField[] = "members ";
-// They say what an entry is, or an import does not change them.
-constexpr absl::string_view kFixedFields[] = {"user", "group", "incarnation", "ldap",
-                                              "only_allows"};
-
-std::string ComparableValue(const Message& entry, const FieldDescriptor& field) {
-  const auto& values = *entry.GetReflection();
-  if (field.cpp_type() == FieldDescriptor::CPPTYPE_BOOL)
-    return values.GetBool(entry, &field) ? "true" : "";
-  if (field.cpp_type() == FieldDescriptor::CPPTYPE_UINT64) {
-    const uint64_t number = values.GetUInt64(entry, &field);
-    return number == 0 ? "" : absl::StrCat(number);
-  }
-  if (field.cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
-    // MinIO orders the actions of a policy differently in each export.
-    const std::string text = values.GetString(entry, &field);
-    return field.name() == "policy" ? s3::setting::CanonicalForm(text) : text;
-  }
-  const Message& inner = values.GetMessage(entry, &field);
-  if (field.message_type() == api::RateLimits::descriptor()) {
-    const RateLimits limits = MergeLimits(static_cast<const api::RateLimits&>(inner));
-    return limits.any() ? LimitsMessage(limits).SerializeAsString() : "";
-  }
-  if (field.message_type() != api::Identities::Names::descriptor())
-    return inner.SerializeAsString();
-  const auto& names = static_cast<const api::Identities::Names&>(inner).names();
-  return absl::StrJoin(std::set<std::string>(names.begin(), names.end()), "\n");
-}
-
-}  // namespace
 
 std::string OriginName(const api::Identities::Policy& policy) { return "policy " + policy.name(); }
 std::string OriginName(const api::Identities::Group& group) { return "group " + group.name(); }
@@ -318,13 +346,6 @@ void OmitFields(
       entry.GetReflection()->ClearField(&entry, entry.GetDescriptor()->FindFieldByName(field));
     }
   }
-}
-
-api::OriginEntry OriginMessage(const std::string& name, const s3::FieldDigests& digests) {
-  api::OriginEntry entry;
-  entry.set_name(name);
-  if (!digests.empty()) entry.set_digests(JsonText(Json(digests)));
-  return entry;
 }
 
 std::vector<api::RecordOriginRequest> PlanOriginRequests(const std::string& source,

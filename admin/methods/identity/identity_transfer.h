@@ -18,6 +18,13 @@ namespace ballast::admin {
 
 absl::StatusOr<StoredIdentities> ReadIdentities(client::Client& client);
 
+// The record of the mappings, as entries. Failure: that of s3::ldap::ChangeMappings.
+
+// None has `only_allows`.
+absl::StatusOr<MappingEntries> ReadMappingEntries(client::Client& client);
+// In one step, so that no Allow precedes a Deny. An entry without policies removes its mapping.
+absl::Status WriteMappingEntries(client::Client& client, const api::Identities::Mappings& changes);
+
 struct UnreadableIdentities {
   std::set<std::string> policies;
   std::set<std::string> groups;
@@ -51,7 +58,6 @@ s3::Supplied DigestIdentities(const api::Identities& identities);
 void OmitFields(Message& entry,
                 absl::FunctionRef<bool(const std::string& field, const std::string& digest)> omits);
 
-api::OriginEntry OriginMessage(const std::string& name, const s3::FieldDigests& digests);
 // As many as the limit of a request makes necessary.
 std::vector<api::RecordOriginRequest> PlanOriginRequests(const std::string& source,
                                                          const s3::Supplied& changes);

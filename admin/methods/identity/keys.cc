@@ -10,7 +10,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "admin/methods/call.h"
@@ -56,6 +55,13 @@ absl::Status CheckMayManage(const Call& call, const Message& request, const std:
 }
 
 using s3::IsLoginKey;
+
+// The access key of the caller or of its session. Empty for a certificate, a local user, and a session
+// of an OpenID provider.
+std::string KeyBehindCall(const Call& call) {
+  const auto& caller = call.grant.principal;
+  return caller != nullptr && caller->in_session ? caller->session_key_id : call.access_key_id;
+}
 
 // The latest expiry that the caller may give a key of this user; 0: any. A key that expires must not make one that
 // outlives it, and a user who has left the provider must not keep access unless an administrator has chosen so.
@@ -355,7 +361,7 @@ absl::StatusOr<api::ListKeysResponse> ListKeys(Call& call, const api::ListKeysRe
     const absl::StatusOr<s3::iam::Principal> principal = accounts.IdentifyKey(keys[i], now);
     // An expired or disabled key, or one of a removed user, may do nothing.
     if (principal.ok()) {
-      s3::AddRightsMessages(*principal, buckets, now, *response.mutable_keys(i)->mutable_rights());
+      *response.mutable_keys(i)->mutable_rights() = s3::EffectiveRights(*principal, buckets, now);
     } else if (s3::ErrorOf(principal.status()).http_status >= 500 &&
                !client::IsUnreadableRecord(principal.status())) {
       return principal.status();
@@ -393,16 +399,7 @@ absl::StatusOr<api::RemoveKeyResponse> RemoveKey(Call& call, const api::RemoveKe
 }  // namespace
 
 void AddKeyMethods(Handlers& handlers) {
-  handlers.Add(CreateKey);
-  handlers.Add(GetKey);
-  handlers.Add(UpdateKey);
-  handlers.Add(ListKeys);
-  handlers.Add(RemoveKey);
-}
-
-std::string KeyBehindCall(const Call& call) {
-  const auto& caller = call.grant.principal;
-  return caller != nullptr && caller->in_session ? caller->session_key_id : call.access_key_id;
+  handlers.Add(CreateKey, GetKey, UpdateKey, ListKeys, RemoveKey);
 }
 
 absl::Status CheckAdministratorRemains(Call& call,

@@ -12,10 +12,6 @@
 
 namespace ballast::admin {
 
-// The access key of the caller or of its session. Empty for a certificate, a local user, and a session
-// of an OpenID provider.
-std::string KeyBehindCall(const Call& call);
-
 // FAILED_PRECONDITION if a key can administer the store now, and none could after `change` has edited
 // each. A caller without a key is not refused: it stays an administrator, and can create one.
 absl::Status CheckAdministratorRemains(Call& call,

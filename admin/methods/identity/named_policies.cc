@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/methods/identity/named_policies.h"
 
-#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -13,7 +12,7 @@
 #include "admin/methods/call.h"
 #include "admin/methods/edited.h"
 #include "admin/methods/identity/identity_plan.h"
-#include "admin/methods/ldap/methods.h"
+#include "admin/methods/identity/identity_transfer.h"
 #include "catalog/identity/named_policies.h"
 #include "catalog/identity/users.h"
 #include "catalog/policy/policy.h"
@@ -38,28 +37,18 @@ api::NamedPolicy PolicyMessage(const client::NamedPolicy& policy) {
 absl::Status AddHolders(Call& call, const std::map<std::string, api::NamedPolicy*>& by_name) {
   ASSIGN_OR_RETURN(const std::vector<client::User> users, client::Users(call.client).List());
   ASSIGN_OR_RETURN(const auto groups, client::UserGroups(call.client).List());
-  for (const client::User& user : users) {
-    for (const std::string& name : user.policies) {
+  const auto add = [&by_name](const auto& policies, const std::string& holder, bool is_group) {
+    for (const std::string& name : policies) {
       if (const auto found = by_name.find(name); found != by_name.end())
-        found->second->add_users(user.name);
+        *(is_group ? found->second->add_groups() : found->second->add_users()) = holder;
     }
-  }
-  for (const client::UserGroup& group : groups) {
-    for (const std::string& name : group.policies) {
-      if (const auto found = by_name.find(name); found != by_name.end())
-        found->second->add_groups(group.name);
-    }
-  }
+  };
+  for (const client::User& user : users) add(user.policies, user.name, /*is_group=*/false);
+  for (const client::UserGroup& group : groups) add(group.policies, group.name, /*is_group=*/true);
   const absl::StatusOr<MappingEntries> mappings = ReadMappingEntries(call.client);
   if (!client::IsUnreadableRecord(mappings.status())) RETURN_IF_ERROR(mappings.status());
-  for (const auto& [key, mapping] : mappings.value_or(MappingEntries())) {
-    for (const std::string& name : mapping.policies().names()) {
-      if (const auto found = by_name.find(name); found != by_name.end()) {
-        *(mapping.group() ? found->second->add_groups() : found->second->add_users()) =
-            mapping.dn();
-      }
-    }
-  }
+  for (const auto& [key, mapping] : mappings.value_or(MappingEntries()))
+    add(mapping.policies().names(), mapping.dn(), mapping.group());
   return absl::OkStatus();
 }
 
@@ -148,18 +137,6 @@ absl::StatusOr<api::AttachPoliciesResponse> AttachPolicies(
   }
   return response;
 }
-
-}  // namespace
-
-void AddNamedPolicyMethods(Handlers& handlers) {
-  handlers.Add(PutNamedPolicy);
-  handlers.Add(GetNamedPolicy);
-  handlers.Add(ListNamedPolicies);
-  handlers.Add(RemoveNamedPolicy);
-  handlers.Add(AttachPolicies);
-}
-
-namespace {
 
 // Without the members.
 api::UserGroup UserGroupMessage(const client::UserGroup& group) {
@@ -253,11 +230,9 @@ absl::StatusOr<api::RemoveUserGroupResponse> RemoveUserGroup(
 
 }  // namespace
 
-void AddUserGroupMethods(Handlers& handlers) {
-  handlers.Add(PutUserGroup);
-  handlers.Add(GetUserGroup);
-  handlers.Add(ListUserGroups);
-  handlers.Add(RemoveUserGroup);
+void AddNamedPolicyMethods(Handlers& handlers) {
+  handlers.Add(PutNamedPolicy, GetNamedPolicy, ListNamedPolicies, RemoveNamedPolicy, AttachPolicies,
+               PutUserGroup, GetUserGroup, ListUserGroups, RemoveUserGroup);
 }
 
 }  // namespace ballast::admin

@@ -16,7 +16,6 @@
 #include "absl/strings/strip.h"
 #include "admin/contract.h"
 #include "admin/methods/edited.h"
-#include "admin/switchover/state.h"
 #include "catalog/config/integration_rules.h"
 #include "catalog/documents/notification_rules.h"
 #include "catalog/keys/vault/probe.h"
@@ -157,18 +156,6 @@ v1::admin::IntegrationKind DescribeKind(const char* name, const char* label,
   return kind;
 }
 
-}  // namespace
-
-std::vector<v1::admin::IntegrationKind> IntegrationKinds() {
-  return {DescribeKind(s3::config::kVault, "Vault or OpenBao", kVaultFields),
-          DescribeKind(s3::config::kLdap, "LDAP or Active Directory", kLdapFields),
-          DescribeKind(s3::config::kKafka, "Kafka", kKafkaFields),
-          DescribeKind(s3::config::kAmqp, "AMQP (RabbitMQ)", kAmqpFields),
-          DescribeKind(s3::config::kEventWebhook, "Webhook", kWebhookFields)};
-}
-
-namespace {
-
 // What callers see of integrations. None of it has a secret.
 
 api::Webhook UseOfEntry(const api::ListWebhooksResponse& targets, const std::string& entry) {
@@ -197,7 +184,7 @@ class HealthReader {
   // Returns the problem.
   absl::StatusOr<std::string> AddTargetUse(api::Integration& one) {
     if (!targets_.has_value())
-      targets_ = switchover::CallHere<api::ListWebhooksResponse>(call_, api::ListWebhooksRequest());
+      targets_ = CallHere<api::ListWebhooksResponse>(call_, api::ListWebhooksRequest());
     RETURN_IF_ERROR(targets_->status());
     const api::Webhook use = UseOfEntry(**targets_, one.entry());
     one.set_backlog_events(use.backlog_events());
@@ -207,7 +194,7 @@ class HealthReader {
 
   absl::StatusOr<std::string> ServiceProblem(const api::Integration& one) {
     if (!status_.has_value())
-      status_ = switchover::CallHere<api::GetStatusResponse>(call_, api::GetStatusRequest());
+      status_ = CallHere<api::GetStatusResponse>(call_, api::GetStatusRequest());
     RETURN_IF_ERROR(status_->status());
     for (const v1::Finding& finding : (*status_)->findings()) {
       if (one.kind() == config::kLdap
@@ -269,8 +256,8 @@ api::Integration DescribeIntegration(const Call& call, const config::Stored& sto
 // The buckets and the backlog of an event target; empty for another entry.
 absl::StatusOr<api::Webhook> ReadTargetUse(Call& call, const std::string& entry) {
   if (s3::EventTargetOfEntry(entry).empty()) return api::Webhook();
-  ASSIGN_OR_RETURN(const auto targets, switchover::CallHere<api::ListWebhooksResponse>(
-                                           call, api::ListWebhooksRequest()));
+  ASSIGN_OR_RETURN(const auto targets,
+                   CallHere<api::ListWebhooksResponse>(call, api::ListWebhooksRequest()));
   return UseOfEntry(targets, entry);
 }
 
@@ -336,8 +323,8 @@ absl::StatusOr<api::ChangeConfigResponse> TakeValues(Call& call, const std::stri
 }
 
 absl::Status CheckNoDirectoryKeys(Call& call) {
-  ASSIGN_OR_RETURN(const auto listed, switchover::CallHere<api::ListLdapKeysResponse>(
-                                          call, api::ListLdapKeysRequest()));
+  ASSIGN_OR_RETURN(const auto listed,
+                   CallHere<api::ListLdapKeysResponse>(call, api::ListLdapKeysRequest()));
   int count = 0;
   for (const auto& account : listed.accounts()) count += account.keys_size();
   if (count == 0) return absl::OkStatus();
@@ -483,7 +470,7 @@ absl::StatusOr<bool> RetireTarget(Call& call, const std::string& entry,
   api::RemoveWebhookRequest request;
   request.set_name(s3::EventTargetOfEntry(entry));
   request.set_force(true);
-  const auto removed = switchover::CallHere<api::RemoveWebhookResponse>(call, request);
+  const auto removed = CallHere<api::RemoveWebhookResponse>(call, request);
   if (absl::IsNotFound(removed.status())) return false;
   RETURN_IF_ERROR(removed.status());
   if (!use.buckets().empty() && s3::IsBrokerTarget(request.name()))
@@ -520,17 +507,6 @@ absl::StatusOr<api::RemoveIntegrationResponse> RemoveIntegration(
   return PublishEntry(call, entry, response);
 }
 
-}  // namespace
-
-void AddIntegrationMethods(Handlers& handlers) {
-  handlers.Add(ListIntegrations);
-  handlers.Add(PutIntegration);
-  handlers.Add(TestIntegration);
-  handlers.Add(RemoveIntegration);
-}
-
-namespace {
-
 constexpr size_t kConfigEntriesMax = 256;
 
 absl::Status CheckIntegrationChange(Call& call, const config::Settings& before,
@@ -557,6 +533,18 @@ absl::Status CheckIntegrationChange(Call& call, const config::Settings& before,
 }
 
 }  // namespace
+
+std::vector<v1::admin::IntegrationKind> IntegrationKinds() {
+  return {DescribeKind(s3::config::kVault, "Vault or OpenBao", kVaultFields),
+          DescribeKind(s3::config::kLdap, "LDAP or Active Directory", kLdapFields),
+          DescribeKind(s3::config::kKafka, "Kafka", kKafkaFields),
+          DescribeKind(s3::config::kAmqp, "AMQP (RabbitMQ)", kAmqpFields),
+          DescribeKind(s3::config::kEventWebhook, "Webhook", kWebhookFields)};
+}
+
+void AddIntegrationMethods(Handlers& handlers) {
+  handlers.Add(ListIntegrations, PutIntegration, TestIntegration, RemoveIntegration);
+}
 
 absl::Status CheckConfigAction(const Call& call, absl::string_view what, absl::string_view action) {
   if (call.reach == Reach::kStore || action.empty()) return absl::OkStatus();

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/ldap/methods.h"
 
 #include <map>
 #include <memory>
@@ -13,8 +12,8 @@
 #include "absl/strings/str_cat.h"
 #include "admin/methods/call.h"
 #include "admin/methods/edited.h"
+#include "admin/methods/identity/identity_transfer.h"
 #include "admin/methods/identity/named_policies.h"
-#include "admin/switchover/state.h"
 #include "admin/views.h"
 #include "catalog/identity/named_policies.h"
 #include "common/base/printable.h"
@@ -252,7 +251,7 @@ absl::StatusOr<api::AccessKey> CreateLdapKey(Call& call, const api::CreateLdapKe
     return absl::InvalidArgumentError("name the directory user in 'user', and not in 'key'");
   api::CreateKeyRequest wanted = request.key();
   ASSIGN_OR_RETURN(*wanted.mutable_user(), PrepareAccount(call, request.user()));
-  return switchover::CallHere<api::AccessKey>(call, wanted);
+  return CallHere<api::AccessKey>(call, wanted);
 }
 
 absl::StatusOr<api::ListLdapKeysResponse> ListLdapKeys(Call& call,
@@ -294,38 +293,7 @@ absl::StatusOr<api::EndLdapSessionsResponse> EndLdapSessions(
 }  // namespace
 
 void AddLdapMethods(Handlers& handlers) {
-  handlers.Add(AttachLdapPolicies);
-  handlers.Add(ListLdapPolicies);
-  handlers.Add(CreateLdapKey);
-  handlers.Add(ListLdapKeys);
-  handlers.Add(EndLdapSessions);
-}
-
-absl::StatusOr<MappingEntries> ReadMappingEntries(client::Client& client) {
-  ASSIGN_OR_RETURN(const s3::ldap::Mappings stored, s3::ldap::ReadMappings(client));
-  MappingEntries entries;
-  for (const bool group : {false, true}) {
-    for (const auto& [key, mapping] : group ? stored.groups : stored.users) {
-      api::Identities::Mapping& entry = entries[MappingName(mapping.dn, group)];
-      entry.set_dn(mapping.dn);
-      entry.set_group(group);
-      for (const std::string& name : mapping.policies) entry.mutable_policies()->add_names(name);
-    }
-  }
-  return entries;
-}
-
-absl::Status WriteMappingEntries(client::Client& client, const api::Identities::Mappings& changes) {
-  if (changes.mappings().empty()) return absl::OkStatus();
-  return s3::ldap::ChangeMappings(client, [&changes](s3::ldap::Mappings& stored) -> absl::Status {
-    for (const api::Identities::Mapping& entry : changes.mappings()) {
-      ASSIGN_OR_RETURN(
-          s3::ldap::Mapping* const mapping,
-          s3::ldap::MappingOf(entry.group() ? stored.groups : stored.users, entry.dn()));
-      mapping->policies.assign(entry.policies().names().begin(), entry.policies().names().end());
-    }
-    return absl::OkStatus();
-  });
+  handlers.Add(AttachLdapPolicies, ListLdapPolicies, CreateLdapKey, ListLdapKeys, EndLdapSessions);
 }
 
 }  // namespace ballast::admin

@@ -32,7 +32,7 @@ namespace ballast::admin {
 namespace {
 
 constexpr size_t kDestinationFieldBytesMax = 1024;
-constexpr absl::Duration kKeyTestSilenceMax = absl::Seconds(5);
+constexpr absl::Duration kBucketListSilenceMax = absl::Seconds(5);
 
 // With its reason, the error would be printed as that of a missing object.
 absl::Status WithoutObjectReason(const absl::Status& status) {
@@ -146,12 +146,8 @@ std::set<std::string> BucketsOfDestination(const s3::BoundTargets& found, const 
 // Returns whether it can list buckets.
 bool WarnUnlessKeyWorks(Call& call, const s3::Destination& destination,
                         api::DestinationResponse& response) {
-  s3::importer::StoreRequest list;
-  list.silence_max = kKeyTestSilenceMax;
-  const absl::Status status =
-      s3::importer::RemoteStore(s3::StoreOptionsOf(destination), 0, call.cancel)
-          .Call(list)
-          .status();
+  s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), 0, call.cancel);
+  const absl::Status status = remote.Call({.silence_max = kBucketListSilenceMax}).status();
   if (status.ok()) return true;
   response.add_warnings(PrintableText(
       absl::StrCat(s3::importer::ErrorCodeOf(status) == "AccessDenied"
@@ -162,7 +158,6 @@ bool WarnUnlessKeyWorks(Call& call, const s3::Destination& destination,
 }
 
 constexpr size_t kProbedBucketsMax = 3;  // the key need not have access to each
-constexpr absl::Duration kBucketListSilenceMax = absl::Seconds(5);
 
 // Probes in one of `buckets`, or else in one that the destination lists, and stores the result. With
 // `resets`, what only deliveries can show is forgotten. Without any bucket it does nothing.
@@ -173,9 +168,7 @@ absl::Status ProbeDestination(Call& call, const s3::Destination& destination,
   s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
                                    call.cancel);
   if (buckets.empty()) {
-    s3::importer::StoreRequest list;
-    list.silence_max = kBucketListSilenceMax;
-    ASSIGN_OR_RETURN(const s3::importer::StoreReply reply, remote.Call(list));
+    ASSIGN_OR_RETURN(const auto reply, remote.Call({.silence_max = kBucketListSilenceMax}));
     if (s3::importer::HeaderOf(reply.headers, "server") == "Ballast")
       return replication::StoreProbe(call.client, destination, {});
     buckets = replication::BucketNamesIn(reply.body);
@@ -328,6 +321,19 @@ absl::StatusOr<api::RemoveDestinationResponse> RemoveDestination(
   return response;
 }
 
+void DescribeLimitations(const replication::Limitations& lacks,
+                         const replication::Limitations& omitted,
+                         google::protobuf::RepeatedPtrField<api::CopyLimitation>& messages) {
+  for (const replication::LimitationRow& row : replication::LimitationRows()) {
+    if (!lacks.contains(row.limitation) && !omitted.contains(row.limitation)) continue;
+    api::CopyLimitation& message = *messages.Add();
+    message.set_name(row.name);
+    message.set_feature(row.noun);
+    message.set_consequence(row.consequence);
+    message.set_affects_objects(omitted.contains(row.limitation));
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<s3::Destination> OpenDestination(Call& call, const std::string& name) {
@@ -382,28 +388,8 @@ absl::Status CheckMayReplicateAll(const Call& call) {
 }
 
 void AddDestinationMethods(Handlers& handlers) {
-  handlers.Add(AddDestination);
-  handlers.Add(SetDestination);
-  handlers.Add(ListDestinations);
-  handlers.Add(RemoveDestination);
+  handlers.Add(AddDestination, SetDestination, ListDestinations, RemoveDestination);
 }
-
-namespace {
-
-void DescribeLimitations(const replication::Limitations& lacks,
-                         const replication::Limitations& omitted,
-                         google::protobuf::RepeatedPtrField<api::CopyLimitation>& messages) {
-  for (const replication::LimitationRow& row : replication::LimitationRows()) {
-    if (!lacks.contains(row.limitation) && !omitted.contains(row.limitation)) continue;
-    api::CopyLimitation& message = *messages.Add();
-    message.set_name(row.name);
-    message.set_feature(row.noun);
-    message.set_consequence(row.consequence);
-    message.set_affects_objects(omitted.contains(row.limitation));
-  }
-}
-
-}  // namespace
 
 void WarnOfLimitations(Call& call, const s3::Destination& destination, const std::string& bucket,
                        google::protobuf::RepeatedPtrField<std::string>& warnings) {

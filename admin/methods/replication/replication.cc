@@ -422,9 +422,7 @@ absl::StatusOr<api::ListReplicationResponse> ListReplication(
 }  // namespace
 
 void AddReplicationMethods(Handlers& handlers) {
-  handlers.Add(AddReplication);
-  handlers.Add(RemoveReplication);
-  handlers.Add(ListReplication);
+  handlers.Add(AddReplication, RemoveReplication, ListReplication);
 }
 
 }  // namespace ballast::admin

@@ -28,7 +28,6 @@
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
 #include "common/types/objects/buckets.h"
-#include "common/types/objects/key.h"
 #include "protos/admin_replication.pb.h"
 #include "protos/replication.pb.h"
 #include "replication/check/check_records.h"
@@ -96,10 +95,9 @@ absl::Status ProbeRemoteBucket(Call& call, const s3::BoundTarget& bound) {
     const std::string id = BucketIdOf(call.client.cluster().cluster_id(), kUnbucketed);
     return replication::RemoteLink(destination, kUnbucketed, id, call.cancel).ReadTraits().status();
   }
-  s3::importer::StoreRequest list;
-  list.bucket = target.remote_bucket;
-  list.query = {{"list-type", "2"}, {"max-keys", "1"}};
-  list.silence_max = kRemoteProbeSilenceMax;
+  const s3::importer::StoreRequest list{.bucket = target.remote_bucket,
+                                        .query = {{"list-type", "2"}, {"max-keys", "1"}},
+                                        .silence_max = kRemoteProbeSilenceMax};
   s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), 0, call.cancel);
   RETURN_IF_ERROR(remote.Call(list).status());
   return target.from_all
@@ -206,31 +204,6 @@ absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
   return response;
 }
 
-api::VerifyReplicationResponse VerificationMessage(const s3::BoundTarget& bound,
-                                                   const replication::VerifyProgress& progress) {
-  api::VerifyReplicationResponse response;
-  response.set_bucket(bound.bucket.name);
-  response.set_destination(bound.target.destination);
-  response.set_remote_bucket(bound.target.remote_bucket);
-  for (const replication::VerifyProgress::Difference& difference : progress.differences) {
-    api::VerifyReplicationResponse::Difference& out = *response.add_differences();
-    // The destination's keys need not be UTF-8.
-    out.set_key(IsValidUtf8(difference.key) ? difference.key : PrintableText(difference.key));
-    out.set_kind(difference.kind);
-    out.set_detail(PrintableText(difference.detail));
-  }
-  response.set_keys(progress.keys);
-  response.set_pending_keys(progress.pending_keys);
-  response.set_missing_keys(progress.missing_keys);
-  response.set_different_keys(progress.different_keys);
-  response.set_extra_keys(progress.extra_keys);
-  response.set_repaired_keys(progress.repaired_keys);
-  response.set_read_bytes(progress.read_bytes);
-  response.set_unread_keys(progress.unread_keys);
-  response.set_done(progress.done);
-  return response;
-}
-
 absl::Status VerifyReplication(Call& call, const api::VerifyReplicationRequest& request,
                                Stream<api::VerifyReplicationResponse> stream) {
   ASSIGN_OR_RETURN(const s3::BoundTargets found,
@@ -245,10 +218,9 @@ absl::Status VerifyReplication(Call& call, const api::VerifyReplicationRequest& 
     const absl::Status status =
         bound.target.id == 0
             ? absl::FailedPreconditionError("it has not started")
-            : replication::VerifyCopy(call.client, bound.bucket.name, bound.target, options,
-                                      call.cancel, [&](const auto& progress) {
-                                        return sent = stream(VerificationMessage(bound, progress));
-                                      });
+            : replication::VerifyCopy(
+                  call.client, bound.bucket.name, bound.target, options, call.cancel,
+                  [&](const auto& progress) { return sent = stream(progress); });
     RETURN_IF_ERROR(sent);
     if (call.cancel.cancelled()) return absl::CancelledError("interrupted");
     if (!status.ok()) first.Update(BlameDestination(client::Annotate(status, bound.Name() + ": ")));
@@ -378,11 +350,7 @@ void ReportEnd(Call& call, s3::SourceReports last, bool of_all) {
 }
 
 void AddReplicationProgressMethods(Handlers& handlers) {
-  handlers.Add(GetReplication);
-  handlers.Add(WaitForReplication);
-  handlers.Add(VerifyReplication);
-  handlers.Add(PruneCopy);
-  handlers.Add(ForgetSource);
+  handlers.Add(GetReplication, WaitForReplication, VerifyReplication, PruneCopy, ForgetSource);
 }
 
 }  // namespace ballast::admin

@@ -2,7 +2,6 @@
 #include <cstdint>
 #include <map>
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -168,9 +167,7 @@ class Promotion {
 
   // It reads one page; a larger bucket counts as having some.
   absl::StatusOr<bool> MayHaveReplicas(const std::string& bucket) {
-    client::ListOptions list;
-    list.prefix = bucket + "/";
-    list.limit = kSampledObjects;
+    const client::ListOptions list{.prefix = bucket + "/", .limit = kSampledObjects};
     ASSIGN_OR_RETURN(const auto page, client::Versions(call_.client).List(list));
     return page.more || absl::c_any_of(page.objects, [](const auto& version) {
              return !s3::MetadataOf(version, s3::kReplicaName).empty();
@@ -267,9 +264,7 @@ class Promotion {
 
   // It reads one page, so that the time of a promotion does not grow with the objects.
   absl::Status WarnOfUnknownAccess(const std::string& bucket) {
-    client::ListOptions list;
-    list.prefix = bucket + "/";
-    list.limit = kSampledObjects;
+    const client::ListOptions list{.prefix = bucket + "/", .limit = kSampledObjects};
     ASSIGN_OR_RETURN(const client::ListResult page, call_.client.List(list));
     if (absl::c_any_of(page.objects, s3::HasUnknownAccess)) {
       response.add_warnings(
@@ -419,11 +414,7 @@ absl::StatusOr<api::DemoteCopyResponse> DemoteCopy(Call& call,
   return response;
 }
 
-}  // namespace
-
 // The methods that move the writes between a store and its copy.
-
-namespace {
 
 absl::Status SwitchToCopy(Call& call, const api::SwitchToCopyRequest& request,
                           switchover::Report report) {
@@ -438,14 +429,8 @@ absl::Status ReturnFromCopy(Call& call, const api::ReturnFromCopyRequest& reques
 }  // namespace
 
 void AddStandbyMethods(Handlers& handlers) {
-  handlers.Add(ReceiveSettings);
-  handlers.Add(PromoteCopy);
-  handlers.Add(DemoteCopy);
-  handlers.Add(SwitchToCopy);
-  handlers.Add(ReturnFromCopy);
-  handlers.Add(switchover::TakeOver);
-  handlers.Add(switchover::ReadState);
-  handlers.Add(switchover::RunStep);
+  handlers.Add(ReceiveSettings, PromoteCopy, DemoteCopy, SwitchToCopy, ReturnFromCopy,
+               switchover::TakeOver, switchover::ReadState, switchover::RunStep);
 }
 
 }  // namespace ballast::admin

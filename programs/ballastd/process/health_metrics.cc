@@ -10,7 +10,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/strip.h"
-#include "admin/methods/buckets/bucket_status.h"
+#include "admin/methods/cluster/methods.h"
 #include "catalog/buckets/expiry_clock.h"
 #include "catalog/config/destinations.h"
 #include "catalog/keys/auto_encryption.h"

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "admin/methods/buckets/bucket_status.h"
 
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "admin/methods/call.h"
+#include "admin/methods/cluster/methods.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/buckets/views.h"
 #include "catalog/documents/replication_rules.h"
