@@ -13,7 +13,6 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
-#include "replication/check/check_records.h"
 #include "replication/check/copy_comparison.h"
 
 namespace ballast::admin {

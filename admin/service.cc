@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
@@ -12,14 +11,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "admin/contract.h"
 #include "admin/message_json.h"
 #include "admin/methods/call.h"
 #include "catalog/buckets/views.h"
 #include "catalog/policy/evaluator.h"
 #include "catalog/protocol/errors.h"
-#include "catalog/protocol/request.h"
-#include "catalog/protocol/s3_error.h"
 #include "client/credentials.h"
 #include "client/master/retry_loop.h"
 #include "client/public/options.h"
@@ -36,7 +32,6 @@
 #include "protos/admin_views.pb.h"
 #include "protos/errors.pb.h"
 #include "s3/api/access/permissions.h"
-#include "s3/router.h"
 
 namespace ballast::admin {
 namespace {

@@ -5,9 +5,7 @@
 #include <cstdint>
 #include <limits>
 #include <map>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"

@@ -19,7 +19,6 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/types/objects/buckets.h"
-#include "replication/limitations/records.h"
 #include "replication/transfer/listing_page.h"
 
 namespace ballast::replication {

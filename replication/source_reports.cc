@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdint>
 #include <nlohmann/json.hpp>
 #include <optional>
 
@@ -15,7 +14,6 @@
 #include "catalog/documents/replication_rules.h"
 #include "catalog/objects/replicas.h"
 #include "catalog/records/job_reports.h"
-#include "catalog/records/records.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"

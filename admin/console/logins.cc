@@ -13,7 +13,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "admin/console/login_table.h"
 #include "admin/console/routes.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/protocol/target.h"

@@ -5,11 +5,8 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <fstream>
-#include <nlohmann/json.hpp>
 #include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,14 +15,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "admin/console/console.h"
 #include "admin/console/object_headers.h"
 #include "admin/message_json.h"
 #include "admin/methods/buckets/undo.h"
 #include "admin/methods/identity/effective_rights.h"
-#include "admin/service.h"
 #include "catalog/protocol/errors.h"
-#include "catalog/protocol/request.h"
 #include "catalog/protocol/target.h"
 #include "catalog/protocol/xml.h"
 #include "client/object/versions.h"
@@ -42,7 +36,6 @@
 #include "s3/integrations/ldap/directory.h"
 #include "s3/integrations/oidc/provider.h"
 #include "s3/observe/request_metrics.h"
-#include "s3/router.h"
 
 namespace ballast::s3::console {
 namespace {

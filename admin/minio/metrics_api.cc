@@ -8,17 +8,14 @@
 #include <array>
 #include <cstdint>
 #include <fstream>
-#include <string>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "admin/minio/handlers.h"
 #include "admin/minio/json_fields.h"
 #include "admin/minio/metrics_names.h"
-#include "admin/service.h"
 #include "catalog/buckets/buckets.h"
 #include "catalog/buckets/quotas.h"
 #include "catalog/usage/ledger.h"
@@ -32,7 +29,6 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/metrics/exporter.h"
-#include "common/metrics/samples.h"
 #include "common/types/objects/storage_class.h"
 #include "s3/auth/signature_v4.h"
 

@@ -5,7 +5,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -16,9 +15,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/string_view.h"
-#include "admin/objects/blocking_service.h"
-#include "catalog/buckets/bucket.h"
 #include "catalog/buckets/views.h"
 #include "catalog/keys/envelope.h"
 #include "catalog/objects/ciphertext_entries.h"

@@ -2,7 +2,6 @@
 #include "admin/objects/services.h"
 
 #include <utility>
-#include <vector>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
@@ -14,7 +13,6 @@
 #include "admin/contract.h"
 #include "admin/minio/handlers.h"
 #include "admin/objects/object_service.h"
-#include "admin/service.h"
 #include "catalog/config/overload.h"
 #include "catalog/keys/auto_encryption.h"
 #include "catalog/protocol/errors.h"

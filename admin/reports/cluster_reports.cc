@@ -2,12 +2,7 @@
 #include "admin/reports/cluster_reports.h"
 
 #include <algorithm>
-#include <cstdint>
-#include <map>
-#include <set>
-#include <string>
 #include <tuple>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"

@@ -3,17 +3,14 @@
 
 #include <cstdint>
 #include <set>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/time.h"
 #include "admin/views.h"
 #include "catalog/config/integration_rules.h"
 #include "catalog/objects/object_facts.h"
-#include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "protos/findings.pb.h"
 

@@ -7,7 +7,6 @@
 #include <tuple>
 #include <utility>
 
-#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "admin/message_json.h"
 #include "catalog/buckets/bucket.h"

@@ -4,13 +4,9 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <map>
-#include <optional>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"

@@ -3,10 +3,8 @@
 
 #include <utility>
 
-#include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "admin/message_json.h"
 #include "admin/standby/sender.h"
@@ -15,7 +13,6 @@
 #include "catalog/config/stored_config.h"
 #include "catalog/documents/replication_rules.h"
 #include "catalog/records/envelope.h"
-#include "catalog/records/records.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"

@@ -2,8 +2,6 @@
 #include "admin/standby/receive_plan.h"
 
 #include <optional>
-#include <set>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -14,8 +12,6 @@
 #include "absl/strings/string_view.h"
 #include "admin/rate_limits.h"
 #include "admin/standby/bucket_settings.h"
-#include "admin/standby/entries.h"
-#include "catalog/buckets/bucket.h"
 #include "catalog/policy/grants.h"
 #include "catalog/policy/policy.h"
 #include "catalog/records/unreadable_records.h"

@@ -12,8 +12,6 @@
 #include "admin/standby/bucket_deletions.h"
 #include "admin/standby/bucket_settings.h"
 #include "admin/standby/entries.h"
-#include "admin/standby/receive_plan.h"
-#include "catalog/buckets/buckets.h"
 #include "catalog/config/standby_role.h"
 #include "catalog/protocol/errors.h"
 #include "catalog/records/records.h"

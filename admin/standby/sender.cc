@@ -4,14 +4,10 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
-#include <optional>
 #include <system_error>
 #include <utility>
-#include <vector>
 
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "admin/standby/progress.h"
 #include "admin/standby/transfer.h"
 #include "admin/switchover/steps.h"
 #include "catalog/buckets/replication_store.h"

@@ -5,21 +5,17 @@
 #include <cstddef>
 #include <nlohmann/json.hpp>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "admin/contract.h"
 #include "admin/message_json.h"
 #include "admin/methods/identity/identity_transfer.h"
 #include "admin/standby/bucket_deletions.h"
 #include "admin/standby/bucket_settings.h"
-#include "admin/standby/entries.h"
 #include "catalog/buckets/buckets.h"
-#include "catalog/config/destinations.h"
 #include "catalog/config/integration_rules.h"
 #include "catalog/config/stored_config.h"
 #include "catalog/documents/replication_rules.h"
@@ -30,12 +26,10 @@
 #include "common/base/uuid.h"
 #include "common/types/objects/key.h"
 #include "protos/admin_identities.pb.h"
-#include "protos/admin_standby.pb.h"
 #include "replication/recovery/description_writer.h"
 #include "replication/remote_link.h"
 #include "replication/source_reports.h"
 #include "replication/transfer/http_client.h"
-#include "replication/transfer/remote_store.h"
 #include "replication/transfer/store.h"
 
 namespace ballast::admin::standby {

@@ -3,7 +3,6 @@
 
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
@@ -12,7 +11,6 @@
 #include "admin/message_json.h"
 #include "admin/methods/identity/identity_transfer.h"
 #include "admin/standby/bucket_settings.h"
-#include "admin/standby/entries.h"
 #include "admin/standby/receive_plan.h"
 #include "admin/standby/transfer.h"
 #include "catalog/buckets/buckets.h"

@@ -2,9 +2,7 @@
 #include "replication/check/check_records.h"
 
 #include <algorithm>
-#include <map>
 #include <nlohmann/json.hpp>
-#include <string>
 #include <utility>
 
 #include "absl/time/time.h"

@@ -2,15 +2,9 @@
 #include "replication/check/copy_comparison.h"
 
 #include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -19,12 +13,10 @@
 #include "catalog/documents/lifecycle_rules.h"
 #include "catalog/documents/object_lock.h"
 #include "catalog/documents/tags.h"
-#include "catalog/keys/key_ring_store.h"
 #include "catalog/objects/ciphertext_entries.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/objects/replicas.h"
 #include "client/object/versions.h"
-#include "client/public/client.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
@@ -34,10 +26,7 @@
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/key.h"
 #include "protos/object_info.pb.h"
-#include "replication/core/check_state.h"
 #include "replication/core/key_stores.h"
-#include "replication/delivery/source_versions.h"
-#include "replication/remote_link.h"
 #include "replication/source_reports.h"
 #include "replication/transfer/http_client.h"
 #include "replication/transfer/store.h"

@@ -3,10 +3,7 @@
 
 #include <algorithm>
 #include <bit>
-#include <cstdint>
-#include <map>
 #include <set>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -16,7 +13,6 @@
 #include "common/base/crc.h"
 #include "common/base/printable.h"
 #include "common/types/objects/key.h"
-#include "replication/core/key_stores.h"
 
 namespace ballast::replication {
 namespace {

@@ -11,15 +11,12 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/cord.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/objects/history.h"
-#include "protos/replication.pb.h"
-#include "replication/core/key_stores.h"
 
 namespace ballast::replication {
 namespace {

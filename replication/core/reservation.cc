@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replication/core/reservation.h"
 
-#include <algorithm>
-#include <utility>
-
-#include "absl/time/time.h"
 #include "common/base/byte_units.h"
 #include "common/types/limits.h"
 #include "common/types/objects/events.h"

@@ -24,7 +24,6 @@
 #include "replication/delivery/source_versions.h"
 #include "replication/limitations/records.h"
 #include "replication/transfer/setting_documents.h"
-#include "replication/transfer/verified_upload.h"
 #include "s3/api/objects/encryption.h"
 
 namespace ballast::replication {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <utility>
 
 #include "catalog/documents/object_lock.h"
 #include "common/base/byte_units.h"
@@ -17,7 +16,6 @@
 #include "replication/delivery/imported_buckets.h"
 #include "replication/delivery/key_requests.h"
 #include "replication/delivery/source_versions.h"
-#include "replication/remote_link.h"
 #include "replication/source_reports.h"
 
 namespace ballast::replication {

@@ -10,7 +10,6 @@
 #include <iterator>
 #include <list>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -32,7 +31,6 @@
 #include "catalog/records/job_reports.h"
 #include "client/client.h"
 #include "client/public/cancellation.h"
-#include "client/public/client.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"

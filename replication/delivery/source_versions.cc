@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <iterator>
 #include <map>
-#include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -22,19 +21,15 @@
 #include "catalog/objects/unbucketed_objects.h"
 #include "catalog/protocol/request.h"
 #include "client/client.h"
-#include "client/object/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
-#include "common/types/ids.h"
-#include "common/types/objects/buckets.h"
 #include "common/types/objects/history.h"
 #include "common/types/objects/key.h"
 #include "protos/replication.pb.h"
 #include "replication/transfer/etags.h"
 #include "replication/transfer/key_plan.h"
-#include "replication/transfer/verified_upload.h"
 #include "s3/api/objects/encryption.h"
 
 namespace ballast::replication {

@@ -2,14 +2,11 @@
 #include "replication/limitations/records.h"
 
 #include <nlohmann/json.hpp>
-#include <utility>
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <string>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/functional/function_ref.h"
@@ -25,7 +22,6 @@
 #include "replication/transfer/etags.h"
 #include "replication/transfer/kms_probe.h"
 #include "replication/transfer/remote_store.h"
-#include "replication/transfer/store.h"
 
 namespace ballast::replication {
 namespace {

@@ -7,8 +7,6 @@
 #include <iterator>
 #include <map>
 #include <optional>
-#include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -28,7 +26,6 @@
 #include "common/types/error.h"
 #include "common/types/objects/buckets.h"
 #include "replication/progress.h"
-#include "replication/recovery/format.h"
 #include "replication/remote_link.h"
 
 namespace ballast::recovery {

@@ -7,7 +7,6 @@
 #include "absl/strings/str_format.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
-#include "replication/transfer/key_plan.h"
 
 namespace ballast::s3::importer {
 namespace {

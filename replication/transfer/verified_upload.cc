@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <atomic>
 #include <map>
-#include <optional>
 #include <thread>
 #include <utility>
 
@@ -14,7 +13,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "catalog/documents/tags.h"
 #include "catalog/objects/object_attributes.h"
 #include "catalog/objects/object_facts.h"
 #include "catalog/objects/replicas.h"
@@ -30,7 +28,6 @@
 #include "replication/transfer/remote_store.h"
 #include "s3/api/parameters.h"
 #include "s3/auth/signature_v4.h"
-#include "s3/body/checksum.h"
 #include "s3/body/md5.h"
 
 namespace ballast::s3::importer {

@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/methods/buckets/key_history.h"
 
-#include <cstddef>
-#include <optional>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "catalog/buckets/bucket.h"
-#include "catalog/buckets/deleted_buckets.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/objects/object_attributes.h"
 #include "catalog/objects/object_facts.h"
@@ -23,7 +19,6 @@
 #include "common/env/optional_thread.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "protos/history.pb.h"
 #include "s3/api/objects/encryption.h"
 #include "s3/api/objects/put.h"
 

@@ -6,23 +6,17 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "admin/message_json.h"
-#include "admin/methods/buckets/key_history.h"
-#include "admin/methods/call.h"
 #include "admin/methods/edited.h"
 #include "admin/methods/identity/identity_plan.h"
-#include "catalog/buckets/buckets.h"
-#include "catalog/buckets/deleted_buckets.h"
 #include "catalog/buckets/quotas.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/config/webhooks.h"
@@ -41,7 +35,6 @@
 #include "common/types/limits.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/history.h"
-#include "protos/admin_undo.pb.h"
 #include "replication/progress.h"
 
 namespace ballast::admin {

@@ -2,20 +2,14 @@
 #include "admin/methods/identity/identity_transfer.h"
 
 #include <algorithm>
-#include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "admin/message_json.h"
 #include "admin/methods/call.h"
-#include "admin/methods/identity/identity_plan.h"
 #include "admin/methods/ldap/entries.h"
 #include "admin/rate_limits.h"
 #include "catalog/documents/interim_policy.h"
@@ -25,7 +19,6 @@
 #include "catalog/records/records.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "protos/admin_identities.pb.h"
 #include "s3/integrations/ldap/accounts.h"
 #include "s3/integrations/ldap/person.h"
 

@@ -4,22 +4,18 @@
 #include <algorithm>
 #include <map>
 #include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "admin/methods/call.h"
 #include "admin/methods/edited.h"
 #include "admin/methods/identity/effective_rights.h"
 #include "admin/methods/identity/identity_plan.h"
 #include "admin/request_checks.h"
 #include "admin/views.h"
 #include "catalog/buckets/buckets.h"
-#include "catalog/identity/access_keys.h"
 #include "catalog/identity/users.h"
 #include "catalog/policy/evaluator.h"
 #include "catalog/policy/grants.h"

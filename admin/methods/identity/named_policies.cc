@@ -2,13 +2,8 @@
 #include "admin/methods/identity/named_policies.h"
 
 #include <map>
-#include <string>
-#include <vector>
 
-#include "absl/algorithm/container.h"
-#include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "admin/methods/call.h"
 #include "admin/methods/edited.h"
 #include "admin/methods/identity/identity_plan.h"

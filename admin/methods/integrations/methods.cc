@@ -5,9 +5,7 @@
 
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -23,7 +21,6 @@
 #include "common/base/printable.h"
 #include "common/types/error.h"
 #include "protos/admin_cluster.pb.h"
-#include "protos/admin_integrations.pb.h"
 #include "protos/admin_ldap.pb.h"
 #include "protos/admin_s3.pb.h"
 #include "s3/config/config_watch.h"

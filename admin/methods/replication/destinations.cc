@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <set>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -21,10 +20,8 @@
 #include "common/base/status_macros.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/replica_origin.h"
-#include "protos/admin_replication.pb.h"
 #include "replication/check/copy_comparison.h"
 #include "replication/limitations/records.h"
-#include "replication/progress.h"
 #include "replication/remote_link.h"
 #include "replication/transfer/remote_store.h"
 
