@@ -130,18 +130,21 @@ absl::Status RefuseCiphertext(const v1::ObjectInfo& object) {
                    : absl::OkStatus();
 }
 
-// What the registry would say of a server, as far as masters know it.
-v1::RegisteredServer Registered(const v1::ServerStatus& status) {
-  v1::RegisteredServer server;
-  server.set_server_id(status.server_id());
-  server.set_server_index(status.server_index());
-  server.set_address(status.address());
-  server.set_zone(status.zone());
-  server.set_state(static_cast<v1::ServerState>(status.admin_state()));
-  server.set_boot_epoch(status.boot_epoch());
-  server.set_name(status.name());
-  server.set_no_placement(status.no_placement());
-  return server;
+// What the registry would say of these servers, as far as masters know it.
+v1::Registry RegistryOf(const auto& servers) {
+  v1::Registry registry;
+  for (const v1::ServerStatus& status : servers) {
+    v1::RegisteredServer& server = *registry.add_servers();
+    server.set_server_id(status.server_id());
+    server.set_server_index(status.server_index());
+    server.set_address(status.address());
+    server.set_zone(status.zone());
+    server.set_state(static_cast<v1::ServerState>(status.admin_state()));
+    server.set_boot_epoch(status.boot_epoch());
+    server.set_name(status.name());
+    server.set_no_placement(status.no_placement());
+  }
+  return registry;
 }
 
 }  // namespace
@@ -255,11 +258,7 @@ std::vector<absl::StatusOr<BatchResult>> Client::Batch(
   std::vector<absl::StatusOr<BatchResult>> results;
   results.reserve(operations.size());
   for (auto& outcome : state_->metadata.Batch(std::move(protos), CallControl{cancel, {}})) {
-    if (outcome.ok()) {
-      results.push_back(FromOutcome(*outcome));
-    } else {
-      results.push_back(outcome.status());
-    }
+    results.push_back(outcome.ok() ? FromOutcome(*outcome) : outcome.status());
   }
   return results;
 }
@@ -332,9 +331,7 @@ absl::StatusOr<ClusterStatus> Client::Status(Cancellation* cancel) {
   if (registry.ok()) {
     status.registry = *std::move(registry);
   } else if (status.servers.ok()) {
-    for (const v1::ServerStatus& server : *status.servers) {
-      *status.registry.add_servers() = Registered(server);
-    }
+    status.registry = RegistryOf(*status.servers);
   }
   return status;
 }
@@ -347,14 +344,7 @@ absl::StatusOr<v1::Registry> Client::Registry(Cancellation* cancel) {
   const RetryLimits limits = {.total = absl::Seconds(2)};
   const auto servers = state_->metadata.AskAnyGroup<v1::ListServersResponse>(
       v1::ListServersRequest(), CallControl{cancel, limits});
-  if (!servers.ok()) {
-    return registry.status();
-  }
-  v1::Registry known;
-  for (const v1::ServerStatus& server : servers->servers()) {
-    *known.add_servers() = Registered(server);
-  }
-  return known;
+  return servers.ok() ? RegistryOf(servers->servers()) : registry;
 }
 
 const v1::GetClusterResponse& Client::cluster() const { return state_->cluster; }

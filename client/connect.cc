@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/chunk/transport_selector.h"
@@ -44,13 +43,13 @@ constexpr absl::Duration kCountedSettingsWait = absl::Seconds(5);
 
 // Reads and writes have different ideas of a slow server: a reader has other replicas to go to, while
 // a writer waits for other machines' disks. One that is silent is given up by both.
-class ChunkIoTransport final : public ChunkTransport {
+class ChunkIoTransport final : public TransportSelector {
  public:
   ChunkIoTransport(const std::string& cluster_id, const ClientOptions& options)
-      : writes_({.cluster_id = cluster_id,
-                 .connect_timeout = options.stall_timeout,
-                 .own_servers = options.own_servers,
-                 .bulk_transport = options.bulk_transport}),
+      : TransportSelector({.cluster_id = cluster_id,
+                           .connect_timeout = options.stall_timeout,
+                           .own_servers = options.own_servers,
+                           .bulk_transport = options.bulk_transport}),
         reads_({.cluster_id = cluster_id,
                 .stall_timeout = options.stall_timeout,
                 .connect_timeout = std::min(kReadConnectTimeout, options.stall_timeout),
@@ -59,30 +58,14 @@ class ChunkIoTransport final : public ChunkTransport {
                 .own_servers = options.own_servers,
                 .bulk_transport = options.bulk_transport}) {}
 
-  absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,
-                                              ChunkSource source) override {
-    return writes_.WriteChunk(request, source);
-  }
-  absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(
-      const ChunkWriteRequest& request) override {
-    return writes_.OpenWrite(request);
-  }
-  absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
-                                             const v1::CopyChunkRequest& from) override {
-    return writes_.CopyChunk(request, from);
-  }
-  std::vector<absl::StatusOr<v1::LinkChunksResponse>> LinkChunks(
-      absl::Span<const LinkCall> calls) override {
-    return writes_.LinkChunks(calls);
-  }
-  ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) override {
-    return reads_.ReadChunk(request, sink);
+  absl::StatusOr<ReadEnd> ContinueRead(const ChunkReadRequest& request, RangeReceiver& receiver,
+                                       ChunkSink sink) override {
+    return reads_.ContinueRead(request, receiver, sink);
   }
   bool IsLocal(const v1::ReplicaLocation& server) override { return reads_.IsLocal(server); }
 
  private:
-  TransportSelector writes_;
-  TransportSelector reads_;
+  TransportSelector reads_;  // the base class serves the writes
 };
 
 // Calls to a master in this process. They are not gathered: that costs more than such a call.
@@ -201,9 +184,7 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
     }
   }
   RETURN_IF_ERROR(cluster.status());
-  KnownCluster found;
-  found.facts = *std::move(cluster);
-  return found;
+  return KnownCluster{.facts = *std::move(cluster), .configuration = {}};
 }
 
 }  // namespace

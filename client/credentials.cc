@@ -2,11 +2,9 @@
 #include "client/credentials.h"
 
 #include <cstdlib>
-#include <optional>
 #include <system_error>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/peers/dialing.h"
@@ -91,8 +89,6 @@ CredentialsFollower::CredentialsFollower(Source source) {
   } catch (const std::system_error&) {  // out of threads: the first credentials stay in use
   }
 }
-
-CredentialsFollower::~CredentialsFollower() = default;
 
 decltype(ClientOptions::dial) AdministratorDialer(std::vector<std::string> controllers,
                                                   std::string cluster_id) {

@@ -43,7 +43,6 @@ class CredentialsFollower {
   using Source = std::function<absl::StatusOr<security::Credentials>()>;
 
   explicit CredentialsFollower(Source source);
-  ~CredentialsFollower();
 
  private:
   PeriodicJob job_;

@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/health/cluster_nodes.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/cluster/server_place.h"
 #include "common/types/limits.h"
@@ -17,12 +18,8 @@ namespace {
 
 using NodeDiskStatus = v1::NodeStorageStatus::Disk;
 
-std::map<std::string, const v1::ServerStatus*> ReportedServers(const ClusterStatus& status) {
-  std::map<std::string, const v1::ServerStatus*> reported;
-  if (status.servers.ok()) {
-    for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
-  }
-  return reported;
+bool StoresData(const v1::RegisteredServer& server) {
+  return !server.no_placement() && server.state() != v1::SERVER_STATE_REMOVED;
 }
 
 void ApplyLeaderView(const v1::ServerStatus& server, bool draining, DiskState& disk) {
@@ -75,6 +72,14 @@ struct NodeContact {
 
 }  // namespace
 
+std::map<std::string, const v1::ServerStatus*> ReportedServers(const ClusterStatus& status) {
+  std::map<std::string, const v1::ServerStatus*> reported;
+  if (status.servers.ok()) {
+    for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
+  }
+  return reported;
+}
+
 std::set<const v1::Node*> SilentNodes(const ClusterStatus& status) {
   const Machines machines(status);
   std::map<const v1::Node*, NodeContact> contacts;
@@ -92,7 +97,7 @@ std::set<const v1::Node*> SilentNodes(const ClusterStatus& status) {
   }
   const auto reported = ReportedServers(status);
   for (const v1::RegisteredServer& server : status.registry.servers()) {
-    if (server.no_placement() || server.state() == v1::SERVER_STATE_REMOVED) continue;
+    if (!StoresData(server)) continue;
     DiskState disk;
     if (const auto it = reported.find(server.server_id()); it != reported.end()) {
       ApplyLeaderView(*it->second, /*draining=*/false, disk);
@@ -189,7 +194,7 @@ std::vector<DiskState> DiskStates(const ClusterStatus& status) {
     const NodeDiskStatus* const node_disk = FindNodeDisk(status, server);
     const bool same_id = node_disk != nullptr && node_disk->server_id() == server.server_id();
     if (same_id) covered.insert(node_disk);
-    if (server.no_placement() || server.state() == v1::SERVER_STATE_REMOVED) continue;
+    if (!StoresData(server)) continue;
     DiskState& disk = disks.emplace_back();
     disk.name = QualifiedName(status.registry, server);
     disk.zone = server.zone();
@@ -222,18 +227,6 @@ std::vector<DiskState> DiskStates(const ClusterStatus& status) {
   }
   return disks;
 }
-
-namespace {
-
-bool StoresData(const v1::RegisteredServer& server) {
-  return !server.no_placement() && server.state() != v1::SERVER_STATE_REMOVED;
-}
-
-bool IsMemberOf(const v1::Node& node, const std::string& address) {
-  return address == node.address() || address == WithPortOffset(node.address(), kMasterPortOffset);
-}
-
-}  // namespace
 
 std::string QualifiedName(const v1::Registry& registry, const v1::RegisteredServer& server) {
   if (server.name().empty()) return server.address();
@@ -279,24 +272,22 @@ std::optional<std::string> Machines::ZoneOfMember(const std::string& address) co
 }
 
 const v1::Node* Machines::NodeOfMember(const std::string& address) const {
-  const auto node = absl::c_find_if(status_.nodes, [&](const v1::Node& candidate) {
-    return candidate.state() != v1::NODE_STATE_REMOVED && IsMemberOf(candidate, address);
+  return FindIf(status_.nodes, [&](const v1::Node& node) {
+    return node.state() != v1::NODE_STATE_REMOVED &&
+           (address == node.address() ||
+            address == WithPortOffset(node.address(), kMasterPortOffset));
   });
-  return node == status_.nodes.end() ? nullptr : &*node;
 }
 
 const v1::Node* Machines::NodeOfServer(const std::string& server_id) const {
-  const auto node = absl::c_find_if(status_.nodes, [&](const v1::Node& candidate) {
-    return candidate.state() != v1::NODE_STATE_REMOVED &&
-           absl::c_linear_search(candidate.server_ids(), server_id);
+  return FindIf(status_.nodes, [&](const v1::Node& node) {
+    return node.state() != v1::NODE_STATE_REMOVED &&
+           absl::c_linear_search(node.server_ids(), server_id);
   });
-  return node == status_.nodes.end() ? nullptr : &*node;
 }
 
 const v1::Node* Machines::NodeWithId(uint32_t node_id) const {
-  const auto node = absl::c_find_if(
-      status_.nodes, [&](const v1::Node& candidate) { return candidate.node_id() == node_id; });
-  return node == status_.nodes.end() ? nullptr : &*node;
+  return FindIf(status_.nodes, [&](const v1::Node& node) { return node.node_id() == node_id; });
 }
 
 std::string Machines::NameOfDisk(const std::string& address,

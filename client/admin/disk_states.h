@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -49,6 +48,9 @@ struct DiskState {
 
 inline constexpr absl::string_view kServerIsSilent = "it does not respond";
 
+// What a leader says of each server, by id. The result points into `status`.
+std::map<std::string, const v1::ServerStatus*> ReportedServers(const ClusterStatus& status);
+
 // The nodes that do not respond. The leader may still count their disks as alive, or, if it is new,
 // wait for them to report. The result points into `status`.
 std::set<const v1::Node*> SilentNodes(const ClusterStatus& status);
@@ -73,8 +75,6 @@ uint64_t AvailableBytes(const v1::ServerStatus& server);
 
 // No space for a whole chunk. Small disks are full below a share of their capacity instead.
 bool IsDiskFull(const v1::ServerStatus& server);
-
-using ::ballast::OnSameHost;
 
 // Which machines a cluster has, and what runs where. Pure.
 

@@ -22,8 +22,7 @@ absl::StatusOr<std::vector<v1::RebalanceState>> RebalanceStates(MetadataClient& 
                                                                 const CallControl& control) {
   ASSIGN_OR_RETURN(const auto answers, metadata.AskGroups<Response>(request, control));
   std::vector<v1::RebalanceState> states;
-  for (const auto& answer : answers) {
-    const Response& response = answer.second;  // clang 14 does not take a structured binding below
+  for (const auto& [group, response] : answers) {
     if constexpr (requires { response.plan(); }) {
       states.push_back(response.plan());
     } else {

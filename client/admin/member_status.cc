@@ -26,11 +26,7 @@ void AskEach(MasterApi& api, std::vector<Member>& members, Cancellation* cancel,
     typename decltype(member.status)::value_type response;
     const absl::Status status = api.Run(member.address, CallContext{timeout, cancel},
                                         MakeCall<Request>(Request(), &response));
-    if (status.ok()) {
-      member.status = std::move(response);
-    } else {
-      member.status = status;
-    }
+    member.status = status.ok() ? decltype(member.status)(std::move(response)) : status;
   });
 }
 
@@ -174,9 +170,7 @@ std::vector<ControllerStatus> AskControllers(MasterApi& api, const std::vector<s
       unnamed.push_back(address);
     }
   }
-  for (ControllerStatus& controller : AskControllersAt(api, unnamed, cancel)) {
-    asked.push_back(std::move(controller));
-  }
+  asked.append_range(AskControllersAt(api, unnamed, cancel));
   std::vector<ControllerStatus> controllers;
   for (const auto& [node, address] : all) {
     const auto found = find(node, address);

@@ -15,7 +15,6 @@
 #include "absl/strings/strip.h"
 #include "client/admin/disk_states.h"
 #include "common/base/printable.h"
-#include "common/types/cluster/nodes.h"
 #include "common/types/cluster/server_place.h"
 
 namespace ballast::client {

@@ -46,19 +46,21 @@ absl::Status CheckReplaceable(FileSystem& fs, const std::string& path) {
 
 }  // namespace
 
-BackupWriter::BackupWriter(File& file)
-    : file_(&file), output_([&file](uint64_t offset, absl::string_view bytes) {
-        return file.WriteAt(offset, bytes);
-      }) {}
-
-absl::Status BackupWriter::Begin(const format::Header& header) {
+absl::StatusOr<uint64_t> BackupWriter::Write(Output output, const format::Header& header,
+                                             absl::FunctionRef<absl::Status(BackupWriter&)> fill) {
+  BackupWriter writer(std::move(output));
   const std::string preamble = Preamble();
-  RETURN_IF_ERROR(output_(0, preamble));
-  offset_ = preamble.size();
-  crc_ = ComputeCrc32c(preamble);
+  RETURN_IF_ERROR(writer.output_(0, preamble));
+  writer.offset_ = preamble.size();
+  writer.crc_ = ComputeCrc32c(preamble);
   format::Record record;
   *record.mutable_header() = header;
-  return Append(record);
+  RETURN_IF_ERROR(writer.Append(record));
+  RETURN_IF_ERROR(fill(writer));
+  record.Clear();
+  record.mutable_end();
+  RETURN_IF_ERROR(writer.Append(record));
+  return writer.offset_;
 }
 
 absl::Status BackupWriter::AddGroup(const format::Group& group) {
@@ -77,14 +79,6 @@ absl::Status BackupWriter::AddPiece(const std::string& image, absl::string_view 
   return absl::OkStatus();
 }
 
-absl::StatusOr<uint64_t> BackupWriter::Finish() {
-  format::Record record;
-  record.mutable_end();
-  RETURN_IF_ERROR(Append(record));
-  if (file_ != nullptr) RETURN_IF_ERROR(file_->Sync());
-  return offset_;
-}
-
 absl::Status BackupWriter::Append(const format::Record& record) {
   std::string frame;
   PutBytes(&frame, record.SerializeAsString());
@@ -100,11 +94,9 @@ absl::StatusOr<uint64_t> WriteBackupFile(FileSystem& fs, const std::string& path
                                          absl::FunctionRef<absl::Status(BackupWriter&)> fill) {
   uint64_t bytes = 0;
   RETURN_IF_ERROR(ReplaceBackupFile(fs, path, [&](File& file) -> absl::Status {
-    BackupWriter writer(file);
-    RETURN_IF_ERROR(writer.Begin(header));
-    RETURN_IF_ERROR(fill(writer));
-    ASSIGN_OR_RETURN(bytes, writer.Finish());
-    return absl::OkStatus();
+    const auto output = [&](uint64_t at, absl::string_view data) { return file.WriteAt(at, data); };
+    ASSIGN_OR_RETURN(bytes, BackupWriter::Write(output, header, fill));
+    return file.Sync();
   }));
   return bytes;
 }

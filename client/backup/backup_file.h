@@ -20,26 +20,23 @@ namespace ballast::backup {
 
 namespace format = v1::backup_log;
 
-// Appends records to a file; see WriteBackupFile.
+// Appends records to a file (WriteBackupFile), or to a backup that is sent instead of stored.
 class BackupWriter {
  public:
   using Output = std::function<absl::Status(uint64_t offset, absl::string_view bytes)>;
 
-  explicit BackupWriter(File& file);
-  // For a backup that is sent instead of stored.
-  explicit BackupWriter(Output output) : output_(std::move(output)) {}
+  // Writes a backup whose groups `fill` adds, and returns its size.
+  static absl::StatusOr<uint64_t> Write(Output output, const format::Header& header,
+                                        absl::FunctionRef<absl::Status(BackupWriter&)> fill);
 
-  absl::Status Begin(const format::Header& header);
   // Groups and their images are added in ascending order.
   absl::Status AddGroup(const format::Group& group);
   absl::Status AddPiece(const std::string& image, absl::string_view data);
-  // Makes the content durable and returns its size.
-  absl::StatusOr<uint64_t> Finish();
 
  private:
+  explicit BackupWriter(Output output) : output_(std::move(output)) {}
   absl::Status Append(const format::Record& record);
 
-  File* file_ = nullptr;  // if there is one
   Output output_;
   uint64_t offset_ = 0;
   Crc32c crc_;

@@ -231,13 +231,9 @@ absl::StatusOr<SavedBackup> SaveBackup(FileSystem& fs, client::MasterApi& api,
 
 absl::StatusOr<SavedBackup> SendBackup(client::MasterApi& api, const SaveOptions& options,
                                        const BackupWriter::Output& output) {
-  return SaveTo(api, options,
-                [&](const format::Header& header, Fill fill) -> absl::StatusOr<uint64_t> {
-                  BackupWriter writer(output);
-                  RETURN_IF_ERROR(writer.Begin(header));
-                  RETURN_IF_ERROR(fill(writer));
-                  return writer.Finish();
-                });
+  return SaveTo(api, options, [&](const format::Header& header, Fill fill) {
+    return BackupWriter::Write(output, header, fill);
+  });
 }
 
 }  // namespace ballast::backup

@@ -12,7 +12,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "absl/types/span.h"
 #include "common/base/crc.h"
 #include "common/types/chunks/local_chunk.h"
 #include "common/types/ids.h"

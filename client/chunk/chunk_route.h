@@ -10,6 +10,7 @@
 #include "client/chunk/chunk_io.h"
 #include "client/chunk/chunk_transport.h"
 #include "client/chunk/range_receiver.h"
+#include "common/base/status_macros.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
@@ -30,10 +31,22 @@ class ChunkRoute : public ChunkTransport {
       const ChunkWriteRequest& request) override = 0;
 
   absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,
-                                              ChunkSource source) override;
-  absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
-                                             const v1::CopyChunkRequest& from) override;
-  ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) final;
+                                              ChunkSource source) override {
+    ASSIGN_OR_RETURN(std::unique_ptr<ChunkUpload> upload, OpenWrite(request));
+    if (upload == nullptr) return NotOnThisRoute();
+    return RunUpload(std::move(upload), request, source);
+  }
+  ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) final {
+    RangeReceiver receiver(request.offset_bytes, request.length_bytes);
+    const absl::StatusOr<ReadEnd> end = ContinueRead(request, receiver, sink);
+    return {end.ok() && *end != ReadEnd::kComplete ? NotOnThisRoute() : end.status(),
+            receiver.delivered_bytes(), receiver.crc32c()};
+  }
+
+ private:
+  static absl::Status NotOnThisRoute() {
+    return absl::UnimplementedError("this transport cannot serve the request");
+  }
 };
 
 // A LinkChunks that has begun. Calling it waits for the response.
@@ -43,6 +56,9 @@ inline absl::Status AsSilence(absl::Status status) {
   status.SetPayload(kSilencePayload, absl::Cord());
   return status;
 }
+
+// The error of a request whose server is silent.
+inline absl::Status NoResponse() { return AsSilence(absl::DeadlineExceededError("no response")); }
 
 // The error of one of several parallel writes, as a chain would report it: it names `server`, the first of
 // that write, unless it names a later one.

@@ -19,16 +19,6 @@ constexpr absl::Duration kSilentMachineMemory = absl::Seconds(10);
 
 }  // namespace
 
-void ServerHealth::Failed(const std::string& server_id, SteadyTime now) { Note(server_id, {now}); }
-
-void ServerHealth::Failed(const v1::ReplicaLocation& server, SteadyTime now) {
-  Note(server.server_id(), {now, server.address()});
-}
-
-void ServerHealth::FellSilent(const v1::ReplicaLocation& server, SteadyTime now) {
-  Note(server.server_id(), {now, server.address(), /*silent=*/true});
-}
-
 void ServerHealth::Note(const std::string& server_id, Failure failure) {
   absl::MutexLock lock(&mu_);
   if (failed_.size() >= kServerIndexMax) {

@@ -107,8 +107,10 @@ class ChunkTransport {
   // As WriteChunk, but each server of the chain fetches the bytes itself, side by side. `from` lacks what `request`
   // says: handle and server. Waits while 16 others are under way.
   //   UNAVAILABLE / COPY_FAILED: they could not get the bytes within stall_timeout, or do not know this call
-  virtual absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
-                                                     const v1::CopyChunkRequest& from) = 0;
+  virtual absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& /*request*/,
+                                                     const v1::CopyChunkRequest& /*from*/) {
+    return absl::UnimplementedError("this transport makes no copies");
+  }
 
   // Makes the calls side by side, and returns their responses in order. A call fails as soon as its server is found
   // silent or its disk has stalled. Its handles are spent then.
@@ -188,10 +190,14 @@ class ServerHealth {
  public:
   explicit ServerHealth(absl::Duration memory) : memory_(memory) {}
 
-  void Failed(const std::string& server_id, SteadyTime now);
-  void Failed(const v1::ReplicaLocation& server, SteadyTime now);
+  void Failed(const std::string& server_id, SteadyTime now) { Note(server_id, {now}); }
+  void Failed(const v1::ReplicaLocation& server, SteadyTime now) {
+    Note(server.server_id(), {now, server.address()});
+  }
   // As Failed, and the other servers of its machine are avoided too for a few seconds.
-  void FellSilent(const v1::ReplicaLocation& server, SteadyTime now);
+  void FellSilent(const v1::ReplicaLocation& server, SteadyTime now) {
+    Note(server.server_id(), {now, server.address(), /*silent=*/true});
+  }
   void Works(const std::string& server_id);
   bool FailedLately(const std::string& server_id, SteadyTime now) const;
   std::vector<std::string> AllFailedLately(SteadyTime now) const;

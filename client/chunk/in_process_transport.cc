@@ -25,6 +25,14 @@ constexpr absl::Duration kOwnDiskTimeout = absl::Minutes(1);
 // Of a read that is not in the page cache, so much is loaded at a time.
 constexpr uint64_t kLoadBytesMax = MiB(4);
 
+void LoadUpcoming(const OwnChunkServers& servers, const ChunkReadRequest& request) {
+  for (UpcomingRead& read : request.upcoming()) {
+    if (read.range.handle == request.handle) continue;
+    read.range.ahead = true;
+    servers.LoadOwnChunk(read.server_id, read.range, [](const absl::Status&) {});
+  }
+}
+
 }  // namespace
 
 // A call that runs on a disk's thread, and may outlast its caller.
@@ -58,18 +66,6 @@ class DiskCall {
   };
   const std::shared_ptr<State> state_ = std::make_shared<State>();
 };
-
-namespace {
-
-void LoadUpcoming(const OwnChunkServers& servers, const ChunkReadRequest& request) {
-  for (UpcomingRead& read : request.upcoming()) {
-    if (read.range.handle == request.handle) continue;
-    read.range.ahead = true;
-    servers.LoadOwnChunk(read.server_id, read.range, [](const absl::Status&) {});
-  }
-}
-
-}  // namespace
 
 // The server gets the whole chunk with the last part.
 class InProcessTransport::Upload final : public ChunkUpload {

@@ -4,7 +4,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <atomic>
 #include <utility>
 
@@ -12,7 +11,6 @@
 #include "client/chunk/chunk_route.h"
 #include "client/chunk/in_process_transport.h"
 #include "client/outcome.h"
-#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/peers/peer_watch.h"
@@ -59,8 +57,9 @@ absl::Status FailedAt(const ChunkWriteRequest& request, size_t index, const absl
   detail.set_reason(ReasonOf(status) == v1::REASON_NO_SPACE ? v1::REASON_NO_SPACE
                                                             : v1::REASON_CHAIN_FAILED);
   detail.set_server_id(server.server_id());
-  return MakeError(detail,
-                   absl::StrCat("chunk server ", server.server_id(), ": ", status.message()));
+  const absl::Status named =
+      MakeError(detail, absl::StrCat("chunk server ", server.server_id(), ": ", status.message()));
+  return IsSilence(status) ? AsSilence(named) : named;
 }
 
 // --- connections and memory -----------------------------------------------------------------------

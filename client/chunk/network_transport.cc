@@ -38,6 +38,15 @@
 namespace ballast::client {
 namespace {
 
+constexpr char kWriteMethod[] = "/ballast.v1.ChunkData/WriteChunk";
+constexpr char kReadMethod[] = "/ballast.v1.ChunkData/ReadChunk";
+constexpr char kCopyMethod[] = "/ballast.v1.ChunkData/CopyChunk";
+constexpr char kLinkMethod[] = "/ballast.v1.ChunkData/LinkChunks";
+
+// A stripe uses a connection for each fragment, and a new one costs as much as several MiB.
+constexpr size_t kBulkIdleFactor = 16;
+constexpr size_t kBulkBuffersKept = 4;
+
 // One streaming call on the calling thread, which does the connection's work while it waits.
 // Every operation is waited for at most `stall_timeout`; then the call is cancelled and all that
 // follow fail. The same happens if one of the `watched` servers, which outlive it, falls silent.
@@ -93,7 +102,7 @@ class BlockingCall {
           absl::StrCat("no progress for ", absl::FormatDuration(stall_timeout_)));
     }
     if (silent_.has_value() && !status.ok()) {
-      return disk_stalled_ ? DiskStalled() : AsSilence(absl::DeadlineExceededError("no response"));
+      return disk_stalled_ ? DiskStalled() : NoResponse();
     }
     return FromGrpc(status);
   }
@@ -192,8 +201,8 @@ absl::Status NetworkTransport::AcquireConnections(ChunkWriteRequest& request) {
 absl::StatusOr<std::unique_ptr<ChunkUpload>> NetworkTransport::OpenWrite(
     const ChunkWriteRequest& request) {
   if (!uses_bulk_) return grpc_.OpenWrite(request);
-  ChunkWriteRequest admitted =
-      request;  // the upload keeps a copy until it has returned its connection
+  // The upload keeps a copy until it has returned its connection.
+  ChunkWriteRequest admitted = request;
   RETURN_IF_ERROR(AcquireConnections(admitted));
   if (PrefersBulk(admitted) && admitted.chain.size() == 1) {
     ASSIGN_OR_RETURN(std::unique_ptr<ChunkUpload> upload, bulk_.OpenWrite(admitted));
@@ -302,14 +311,6 @@ void ConnectionSlots::Release(Claim& claim) {
   GrantWaiting();
 }
 
-namespace {
-
-// A stripe uses a connection for each fragment, and a new one costs as much as several MiB.
-constexpr size_t kBulkIdleFactor = 16;
-constexpr size_t kBulkBuffersKept = 4;
-
-}  // namespace
-
 // The connection of one request, which is cut if its server is watched and falls silent.
 class BulkChunks::Call {
  public:
@@ -343,7 +344,7 @@ class BulkChunks::Call {
   absl::Status Explain(const absl::Status& status) const {
     if (status.ok()) return status;
     if (disk_stalled_) return DiskStalled();
-    return silent_ ? AsSilence(absl::DeadlineExceededError("no response")) : status;
+    return silent_ ? NoResponse() : status;
   }
 
  private:
@@ -535,15 +536,6 @@ absl::StatusOr<bool> BulkChunks::Read(const ChunkReadRequest& request, RangeRece
   return Download(*this, request, receiver).Run(sink);
 }
 
-namespace {
-
-constexpr char kWriteMethod[] = "/ballast.v1.ChunkData/WriteChunk";
-constexpr char kReadMethod[] = "/ballast.v1.ChunkData/ReadChunk";
-constexpr char kCopyMethod[] = "/ballast.v1.ChunkData/CopyChunk";
-constexpr char kLinkMethod[] = "/ballast.v1.ChunkData/LinkChunks";
-
-}  // namespace
-
 // A call that has begun with its first message, and the connection it runs on.
 struct GrpcChunks::Begun {
   BulkChannelPool::Lease lease;
@@ -625,9 +617,7 @@ class GrpcChunks::Upload final : public ChunkUpload {
   absl::Status Finish() {
     absl::Status status = begun_.call->Finish();
     const std::optional<size_t> silent = begun_.call->silent();
-    if (status.ok() || !silent.has_value()) return status;
-    const absl::Status named = FailedAt(request_, *silent, status);
-    return IsSilence(status) ? AsSilence(named) : named;
+    return status.ok() || !silent.has_value() ? status : FailedAt(request_, *silent, status);
   }
 
   GrpcChunks& chunks_;

@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "client/chunk/chunk_route.h"
 #include "client/outcome.h"
 #include "common/env/clock.h"
 #include "common/env/semaphore.h"
@@ -16,7 +17,6 @@
 #include "common/rpc/grpc_process.h"
 #include "common/rpc/peers/peer_watch.h"
 #include "common/rpc/status_bridge.h"
-#include "common/types/error.h"
 
 namespace ballast::client {
 namespace {
@@ -59,8 +59,7 @@ SmallWrites::~SmallWrites() {
     stopping_ = true;
     for (Call* const call : in_flight_) call->context->TryCancel();
     const auto idle = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-      return std::none_of(lanes_.begin(), lanes_.end(),
-                          [](const auto& lane) { return lane.second.busy; });
+      return std::ranges::none_of(lanes_, [](const auto& lane) { return lane.second.busy; });
     };
     mu_.Await(absl::Condition(&idle));
   }
@@ -200,8 +199,7 @@ void SmallWrites::OnResponse(std::unique_ptr<Call> call) {
   }
   const absl::Status status = FromGrpc(call->status);
   // An idle connection may have died unnoticed. If the chunks did arrive, they now fail with CHUNK_EXISTS.
-  if (absl::IsUnavailable(status) && ReasonOf(status) == v1::REASON_UNSPECIFIED &&
-      call->lease.reused()) {
+  if (IsConnectionLoss(status) && call->lease.reused()) {
     return Send(std::move(call), /*new_connection=*/true);
   }
   if (status.ok() || absl::IsUnimplemented(status)) call->lease.KeepForReuse();

@@ -166,9 +166,7 @@ absl::StatusOr<ChunkWriteResult> TransportSelector::WriteInBatch(const ChunkWrit
   const SmallWrites::Result sent =
       batches_.Write(request, data, result.crc32c, WatchedAddresses(request));
   if (sent.stalled.has_value()) return FailedAt(request, *sent.stalled, DiskStalled());
-  if (sent.silent.has_value()) {
-    return AsSilence(FailedAt(request, *sent.silent, absl::DeadlineExceededError("no response")));
-  }
+  if (sent.silent.has_value()) return FailedAt(request, *sent.silent, NoResponse());
   if (absl::c_all_of(sent.outcomes, absl::IsUnimplemented)) {
     return ChunkRoute::WriteChunk(request, StringChunkSource(data));
   }
@@ -179,10 +177,7 @@ absl::StatusOr<ChunkWriteResult> TransportSelector::WriteInBatch(const ChunkWrit
           ChunkRoute::WriteChunk(WithChain(request, {request.chain[i]}), StringChunkSource(data))
               .status();
     }
-    if (!status.ok()) {
-      const absl::Status named = FailedAt(request, i, status);
-      return IsSilence(status) ? AsSilence(named) : named;
-    }
+    if (!status.ok()) return FailedAt(request, i, status);
     result.server_ids.push_back(request.chain[i].server_id());
   }
   return result;

@@ -13,7 +13,7 @@ namespace ballast::client {
 
 // Chooses the cheapest of three transports for each server: in process, same host, or network. Chunks of
 // one block are sent in batches instead. The contracts are ChunkTransport's. Thread-safe.
-class TransportSelector final : public ChunkRoute {
+class TransportSelector : public ChunkRoute {
  public:
   explicit TransportSelector(ChunkIoOptions options);
 

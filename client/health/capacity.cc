@@ -5,6 +5,7 @@
 #include <cmath>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <tuple>
@@ -19,7 +20,6 @@
 #include "common/base/byte_units.h"
 #include "common/types/chunks/profile_choice.h"
 #include "common/types/cluster/class_map.h"
-#include "common/types/cluster/nodes.h"
 #include "common/types/cluster/server_place.h"
 
 namespace ballast::client {
@@ -45,8 +45,7 @@ FileSystems FileSystemsInService(const ClusterStatus& status, std::optional<Stor
   const std::set<std::string> of_class =
       of.has_value() ? ServersOfClass(status.registry, *of) : std::set<std::string>();
   const std::set<std::string> of_nodes = ServersOfNodes(status);
-  std::map<std::string, const v1::ServerStatus*> reported;
-  for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
+  auto reported = ReportedServers(status);
   FileSystems file_systems;
   for (const DiskState& disk : DiskStates(status)) {
     using Kind = DiskState::Kind;
@@ -66,10 +65,7 @@ FileSystems FileSystemsInService(const ClusterStatus& status, std::optional<Stor
 }
 
 std::vector<uint32_t> CountsOf(const DisksByDomain& disks) {
-  std::vector<uint32_t> counts;
-  counts.reserve(disks.size());
-  for (const auto& [domain, count] : disks) counts.push_back(count);
-  return counts;
+  return std::ranges::to<std::vector>(std::views::values(disks));
 }
 
 // Replicas as 1 + m. None if the store has protections and no leader said what they mean.
@@ -159,8 +155,7 @@ namespace {
 
 // Replicas if the mode compact would survive less than they do.
 ErasureProfile CompactProfileOf(const ClusterStatus& status, const std::vector<DiskState>& disks) {
-  std::map<std::string, const v1::ServerStatus*> reported;
-  for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
+  auto reported = ReportedServers(status);
   std::map<std::string, std::vector<uint64_t>> by_domain;
   std::set<std::pair<std::string, std::string>> machines;
   for (const DiskState& disk : disks) {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -38,41 +38,33 @@ inline std::vector<std::string> NodeGroupAddresses(const v1::Configuration& conf
   return GroupAddresses(configuration, kNodeGroup);
 }
 
-// Null if there is none.
+// The first element that `matches`. This and the look-ups below return null if there is none.
+const auto* FindIf(const auto& range, const auto& matches) {
+  const auto found = std::ranges::find_if(range, matches);
+  return found == range.end() ? nullptr : &*found;
+}
+
 inline const v1::Node* FindNode(const v1::ListNodesResponse& cluster, uint32_t node_id) {
-  for (const v1::Node& node : cluster.nodes()) {
-    if (node.node_id() == node_id) return &node;
-  }
-  return nullptr;
+  return FindIf(cluster.nodes(), [&](const auto& node) { return node.node_id() == node_id; });
 }
 
 inline const v1::GroupMember* FindMember(const v1::GetMembersResponse& group, uint32_t node_id) {
-  for (const v1::GroupMember& member : group.members()) {
-    if (member.node_id() == node_id) return &member;
-  }
-  return nullptr;
+  return FindIf(group.members(), [&](const auto& member) { return member.node_id() == node_id; });
 }
 
 inline const v1::GroupLayout::Group* FindGroup(const v1::GroupLayout& layout, uint32_t group_id) {
-  for (const v1::GroupLayout::Group& group : layout.groups()) {
-    if (group.group_id() == group_id) return &group;
-  }
-  return nullptr;
+  return FindIf(layout.groups(), [&](const auto& group) { return group.group_id() == group_id; });
 }
 
 inline const v1::GroupInfo* FindGroup(const v1::QueryResponse& shards, uint32_t group_id) {
-  for (const v1::GroupInfo& group : shards.configuration().groups()) {
-    if (group.group_id() == group_id) return &group;
-  }
-  return nullptr;
+  return FindIf(shards.configuration().groups(),
+                [&](const auto& group) { return group.group_id() == group_id; });
 }
 
 // The group in which the node has a seat.
 inline const v1::GroupLayout::Group* FindSeat(const v1::GroupLayout& layout, uint32_t node_id) {
-  for (const v1::GroupLayout::Group& group : layout.groups()) {
-    if (absl::c_linear_search(group.seats(), node_id)) return &group;
-  }
-  return nullptr;
+  return FindIf(layout.groups(),
+                [&](const auto& group) { return absl::c_linear_search(group.seats(), node_id); });
 }
 
 inline bool IsLeaving(const v1::QueryResponse& shards, uint32_t group_id) {

@@ -3,11 +3,11 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/admin/disk_states.h"
 #include "client/admin/member_status.h"
 #include "client/master/retry_loop.h"
 #include "common/base/printable.h"
@@ -103,10 +103,7 @@ absl::string_view StateName(v1::ServerState state) {
 }
 
 std::vector<ServerView> JoinServers(const ClusterStatus& status, bool with_removed) {
-  std::map<absl::string_view, const v1::ServerStatus*> by_id;
-  if (status.servers.ok()) {
-    for (const v1::ServerStatus& server : *status.servers) by_id[server.server_id()] = &server;
-  }
+  auto by_id = ReportedServers(status);
   std::vector<ServerView> views;
   for (const v1::RegisteredServer& registered : status.registry.servers()) {
     if (registered.state() == v1::SERVER_STATE_REMOVED && !with_removed) {
@@ -118,8 +115,7 @@ std::vector<ServerView> JoinServers(const ClusterStatus& status, bool with_remov
 }
 
 bool SomeAnswer(absl::Span<const ControllerStatus> controllers) {
-  return std::any_of(controllers.begin(), controllers.end(),
-                     [](const ControllerStatus& controller) { return controller.status.ok(); });
+  return std::ranges::any_of(controllers, [](const auto& one) { return one.status.ok(); });
 }
 
 absl::Status CheckServing(const ClusterStatus& status) {

@@ -149,7 +149,6 @@ MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& m
                       {"add disks elsewhere"}));
     }
   }
-  for (const v1::Finding& one : result.findings) result.warnings.push_back(FindingLine(one));
   return result;
 }
 
@@ -269,11 +268,9 @@ const v1::Node* NodeAt(const ClusterStatus& status, const Machines& machines,
     if (node != nullptr && server.address() == address) return node;
   }
   // Without a leader there is no registry.
-  for (const v1::Node& node : status.nodes) {
-    if (!status.controller.ok() && IsStaying(node) && OnSameHost(node.address(), address))
-      return &node;
-  }
-  return nullptr;
+  return FindIf(status.nodes, [&](const v1::Node& node) {
+    return !status.controller.ok() && IsStaying(node) && OnSameHost(node.address(), address);
+  });
 }
 
 void AssessPorts(const ClusterStatus& status, const Machines& machines,
@@ -397,8 +394,7 @@ Findings AssessNodes(const ClusterStatus& status, const Machines& machines,
   AssessTroubles(machines, status.controllers, "shardctl", troubled, findings);
   AssessClocks(status, machines, findings);
   AssessReports(status, machines, findings);
-  const Findings incomplete = AssessIncompleteDisks(status, machines);
-  findings.insert(findings.end(), incomplete.begin(), incomplete.end());
+  findings.append_range(AssessIncompleteDisks(status, machines));
   return findings;
 }
 

@@ -24,19 +24,12 @@ struct MachineLosses {
   std::string headline;             // empty without `losses`
   std::string two_machines;         // what the loss of each means, if only one of two has voters
   Findings findings;
-  std::vector<std::string> warnings;  // a line for each finding
 };
 
 // The least of what the objects and each group's voters survive. Pure.
 MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& machines,
                                   const std::vector<DiskState>& disks, const GroupCopies& copies,
                                   const NewObjects& new_objects);
-// The same if new objects are not erasure-coded.
-inline MachineLosses AssessMachineLosses(const ClusterStatus& status, const Machines& machines,
-                                         const std::vector<DiskState>& disks,
-                                         const GroupCopies& copies) {
-  return AssessMachineLosses(status, machines, disks, copies, PredictNewObjects(status, disks, {}));
-}
 
 // Findings about machines that run: their votes, ports, clocks and backups. Pure.
 

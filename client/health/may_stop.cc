@@ -51,18 +51,6 @@ uint64_t CountInNoZone(const GroupCopies& copies) {
   return count;
 }
 
-// None unless all shards were counted.
-std::optional<uint64_t> CountUnreadable(const ClusterStatus& status, const GroupCopies& copies) {
-  uint64_t shards = 0;
-  uint64_t objects = 0;
-  for (const auto& [group, counts] : copies) {
-    if (!counts.ok()) return std::nullopt;
-    shards += counts->shards_counted();
-    objects += counts->objects_by_copies().empty() ? 0 : counts->objects_by_copies(0);
-  }
-  return shards < status.shard_count ? std::nullopt : std::optional(objects);
-}
-
 // Collects the obstacles of one FindStopObstacles call.
 class StopAssessment {
  public:

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string>
 #include <utility>
@@ -19,9 +20,7 @@ namespace {
 
 template <typename Place>
 std::vector<uint32_t> DescendingCounts(const std::map<Place, uint32_t>& by_place) {
-  std::vector<uint32_t> counts;
-  counts.reserve(by_place.size());
-  for (const auto& [place, count] : by_place) counts.push_back(count);
+  auto counts = std::ranges::to<std::vector>(std::views::values(by_place));
   absl::c_sort(counts, std::greater<>());
   return counts;
 }

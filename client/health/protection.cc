@@ -6,15 +6,12 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/maintenance_client.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/types/chunks/erasure_profile.h"
-#include "common/types/chunks/profile_choice.h"
-#include "common/types/cluster/nodes.h"
 #include "common/types/cluster/server_place.h"
 #include "common/types/error.h"
 

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
@@ -71,16 +70,6 @@ std::string ListSubject(const std::vector<std::string>& names, absl::string_view
                       " ", many);
 }
 
-// Whether all objects were examined, and each can be read.
-bool AreAllReadable(const ClusterStatus& status, const GroupCopies& copies) {
-  uint64_t shards = 0;
-  for (const auto& [group, counts] : copies) {
-    if (!counts.ok() || LowestBucket(counts->objects_by_copies()) == 0) return false;
-    shards += counts->shards_counted();
-  }
-  return !copies.empty() && shards >= status.shard_count;
-}
-
 // Collects the findings of one AssessRedundancy call.
 class Assessment {
  public:
@@ -91,7 +80,7 @@ class Assessment {
         silent_nodes_(SilentNodes(status)) {}
 
   Redundancy Run(const GroupCopies& copies, const Groups& groups) && {
-    all_readable_ = AreAllReadable(status_, copies);
+    all_readable_ = !copies.empty() && CountUnreadable(status_, copies) == 0u;
     AssessSilentNodes();
     AssessObjects(copies, groups);
     const NewObjects new_objects = PredictNewObjects(status_, disks_, groups);
@@ -597,8 +586,15 @@ class Assessment {
 
 }  // namespace
 
-Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies) {
-  return AssessRedundancy(status, copies, {});
+std::optional<uint64_t> CountUnreadable(const ClusterStatus& status, const GroupCopies& copies) {
+  uint64_t shards = 0;
+  uint64_t objects = 0;
+  for (const auto& [group, counts] : copies) {
+    if (!counts.ok()) return std::nullopt;
+    shards += counts->shards_counted();
+    objects += counts->objects_by_copies().empty() ? 0 : counts->objects_by_copies(0);
+  }
+  return shards < status.shard_count ? std::nullopt : std::optional(objects);
 }
 
 Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies,

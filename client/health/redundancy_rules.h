@@ -2,10 +2,8 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <vector>
 
-#include "absl/status/statusor.h"
 #include "client/admin/redundancy.h"
 
 namespace ballast::client {
@@ -62,10 +60,12 @@ inline constexpr v1::Finding::Code kAssessedCodes[] = {
 
 // Decides what a store survives: the least of what its objects, each group of masters and the
 // shard controllers survive. A group needs a majority of its voters, and a voter one current copy
-// of its log. The objects include those that would be written next. Pure.
-Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies);
-// The same with the findings about background work, and the usable space of an erasure-coded store.
+// of its log. The objects include those that would be written next. `groups` add the findings about
+// background work, and the usable space of an erasure-coded store. Pure.
 Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies,
-                            const std::vector<MaintenanceClient::OfGroup>& groups);
+                            const std::vector<MaintenanceClient::OfGroup>& groups = {});
+
+// The objects without a readable copy. None unless all shards were counted.
+std::optional<uint64_t> CountUnreadable(const ClusterStatus& status, const GroupCopies& copies);
 
 }  // namespace ballast::client

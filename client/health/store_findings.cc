@@ -2,6 +2,7 @@
 #include "client/health/store_findings.h"
 
 #include <cstdint>
+#include <ranges>
 #include <set>
 #include <string>
 
@@ -163,9 +164,7 @@ Findings AssessIncompleteDisks(const ClusterStatus& status, const Machines& mach
 
 std::vector<std::string> DescribeIncompleteDisks(const ClusterStatus& status) {
   const Findings findings = FindIncompleteDisks(status, Machines(status), /*with_failed=*/true);
-  std::vector<std::string> lines(findings.size());
-  absl::c_transform(findings, lines.begin(), FindingLine);
-  return lines;
+  return std::ranges::to<std::vector>(std::views::transform(findings, FindingLine));
 }
 
 bool IsIncompleteNode(const ClusterStatus& status, uint64_t process_id) {

@@ -122,11 +122,7 @@ class GatheringMasterApi final : public MasterApi {
 
   Lane& LaneTo(const std::string& address) {
     absl::MutexLock lock(&mu_);
-    std::unique_ptr<Lane>& lane = lanes_[address];
-    if (lane == nullptr) {
-      lane = std::make_unique<Lane>();
-    }
-    return *lane;
+    return lanes_[address];
   }
 
   static bool TryBegin(Lane& lane) {
@@ -242,7 +238,7 @@ class GatheringMasterApi final : public MasterApi {
 
   const std::unique_ptr<MasterApi> inner_;
   absl::Mutex mu_;
-  std::map<std::string, std::unique_ptr<Lane>> lanes_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, Lane> lanes_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace

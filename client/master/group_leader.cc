@@ -14,6 +14,8 @@ namespace {
 
 constexpr absl::Duration kGetMembersTimeout = absl::Seconds(1);
 constexpr absl::Duration kChangeMembersTimeout = absl::Seconds(5);
+constexpr absl::Duration kPause = absl::Seconds(1);
+constexpr uint32_t kWatchWaitMs = 10'000;
 
 }  // namespace
 
@@ -46,13 +48,6 @@ absl::Status GroupLeader::Change(const v1::ChangeMembersRequest& request) {
                                                AdaptedTimeout(kChangeMembersTimeout))
       .status();
 }
-
-namespace {
-
-constexpr absl::Duration kPause = absl::Seconds(1);
-constexpr uint32_t kWatchWaitMs = 10'000;
-
-}  // namespace
 
 ClusterFollower::ClusterFollower(std::vector<std::string> controllers, std::string cluster_id,
                                  RoutingCache& routing)

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <algorithm>
 #include <map>
 #include <ranges>
 #include <utility>
@@ -7,7 +6,6 @@
 #include "client/master/master_api.h"
 #include "client/master/metadata_client.h"
 #include "client/outcome.h"
-#include "common/base/status_macros.h"
 #include "common/types/error.h"
 
 namespace ballast::client {

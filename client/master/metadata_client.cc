@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -33,6 +34,8 @@ constexpr int kSilenceDoublingsMax = 6;
 
 // A read waits for its report, and the leader may have been on the same unreachable machine.
 constexpr absl::Duration kReportUnreachableTimeout = absl::Milliseconds(100);
+// master_service.proto: MoveReplicasRequest.
+constexpr size_t kMovesPerCallMax = 1024;
 
 // What the last member said is not the point where all were asked.
 absl::Status SayIfNobodyLeads(GroupId group, const absl::Status& status) {
@@ -223,11 +226,6 @@ void MetadataClient::ReportBadReplica(const v1::ReportBadReplicaRequest& report)
   api_.Call(route->address, context, report, &response).IgnoreError();
 }
 
-absl::StatusOr<v1::StatObjectResponse> MetadataClient::Stat(const std::string& key,
-                                                            const CallControl& control) {
-  return StatVersion(key, std::nullopt, control);
-}
-
 absl::StatusOr<v1::StatObjectResponse> MetadataClient::StatVersion(
     const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
     const std::optional<v1::AsOf>& as_of) {
@@ -237,19 +235,11 @@ absl::StatusOr<v1::StatObjectResponse> MetadataClient::StatVersion(
 }
 
 absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetObject(const std::string& key,
-                                                                const CallControl& control,
-                                                                uint64_t offset_bytes) {
-  return GetVersion(key, std::nullopt, control, offset_bytes);
-}
-
-absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetVersion(
-    const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
-    uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of) {
+                                                                const CallControl& control) {
   v1::GetObjectRequest request;
   request.set_key(key);
-  request.set_offset_bytes(offset_bytes);
   request.set_with_stripes(true);
-  return AskForVersion<v1::GetObjectResponse>(*this, request, version_id, as_of, control);
+  return Ask<v1::GetObjectResponse>(request, control);
 }
 
 absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetStoredLayout(
@@ -265,13 +255,6 @@ absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetStoredLayout(
 }
 
 // Moves of replicas: long calls that are not repeated when their answer is lost.
-
-namespace {
-
-// master_service.proto: MoveReplicasRequest.
-constexpr size_t kMovesPerCallMax = 1024;
-
-}  // namespace
 
 struct MetadataClient::MoveState {
   struct Item {
@@ -441,9 +424,7 @@ void RequestIdentity::Expire(SessionId session) {
 
 std::set<ShardId> RequestIdentity::Shards() {
   absl::MutexLock lock(&mu_);
-  std::set<ShardId> shards;
-  for (const auto& [shard, session] : sessions_) shards.insert(shards.end(), shard);
-  return shards;
+  return std::ranges::to<std::set>(std::views::keys(sessions_));
 }
 
 std::vector<SessionId> RequestIdentity::TakeAll() {

@@ -220,20 +220,18 @@ class MetadataClient {
     return response;
   }
 
-  absl::StatusOr<v1::StatObjectResponse> Stat(const std::string& key, const CallControl& control);
-  // With chunks from the one that holds `offset_bytes` on.
-  absl::StatusOr<v1::GetObjectResponse> GetObject(const std::string& key,
-                                                  const CallControl& control,
-                                                  uint64_t offset_bytes = 0);
-  // The same two for a version; the current one if `version_id` is absent.
+  absl::StatusOr<v1::StatObjectResponse> Stat(const std::string& key, const CallControl& control) {
+    return StatVersion(key, std::nullopt, control);
+  }
+  // The current version if `version_id` is absent.
   absl::StatusOr<v1::StatObjectResponse> StatVersion(
       const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
       const std::optional<v1::AsOf>& as_of = std::nullopt);
-  absl::StatusOr<v1::GetObjectResponse> GetVersion(
-      const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
-      uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of = std::nullopt);
-  // As GetVersion, for a caller that understands ChunkInfo.stored and .assemblers. Unless
-  // `length_bytes` is 0, chunks beyond that range may be left out.
+  // With the first page of chunks.
+  absl::StatusOr<v1::GetObjectResponse> GetObject(const std::string& key,
+                                                  const CallControl& control);
+  // With chunks from the one that holds `offset_bytes` on, for a caller that understands ChunkInfo.stored
+  // and .assemblers. Unless `length_bytes` is 0, chunks beyond that range may be left out.
   absl::StatusOr<v1::GetObjectResponse> GetStoredLayout(
       const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
       uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of = std::nullopt,

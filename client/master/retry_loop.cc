@@ -14,6 +14,18 @@ constexpr absl::Duration kReportAfter = absl::Seconds(1);
 constexpr absl::Duration kReportEvery = absl::Seconds(5);
 constexpr uint64_t kSeedStride = 0x9E3779B97F4A7C15;
 
+// Tries in a row that may follow a routing hint without a pause. Two members that each name the other must
+// not make the caller spin.
+constexpr int kHintsWithoutWait = 3;
+
+// Doubling more often than this would only overflow; wait_max cuts long before.
+constexpr int kDoublingsMax = 30;
+
+// A group is without a leader for less than a second: nobody should sleep through its return.
+constexpr absl::Duration kShortWait = absl::Milliseconds(100);
+// A shard on its way between two groups, which name each other, is without one for some milliseconds.
+constexpr absl::Duration kHandOverWait = absl::Milliseconds(5);
+
 }  // namespace
 
 RetryLoop::RetryLoop(RetryEnvironment& env, const RetryLimits& limits, const Cancellation* cancel)
@@ -21,13 +33,10 @@ RetryLoop::RetryLoop(RetryEnvironment& env, const RetryLimits& limits, const Can
       limits_(RetryScope::Apply(limits)),
       cancel_(cancel),
       rng_(env.next_seed.fetch_add(kSeedStride)),
-      begin_(env.pacer.Now()),
-      last_report_(begin_) {}
+      begin_(env.pacer.Now()) {}
 
 bool RetryLoop::Again(const absl::Status& status) {
-  if (OutcomeOf(status) == TryOutcome::kUnknown) {
-    any_unknown_ = true;
-  }
+  any_unknown_ |= OutcomeOf(status) == TryOutcome::kUnknown;
   return AgainUnsent(status);
 }
 
@@ -45,8 +54,7 @@ bool RetryLoop::AgainUnsent(const absl::Status& status) {
     return false;
   }
   const bool long_wait = now + decision.wait - begin_ > kReportAfter;
-  if (env_.on_waiting && long_wait && (!reported_ || now - last_report_ >= kReportEvery)) {
-    reported_ = true;
+  if (env_.on_waiting && long_wait && (!last_report_ || now - *last_report_ >= kReportEvery)) {
     last_report_ = now;
     const absl::Duration passed = absl::Trunc(now - begin_, absl::Seconds(1));
     env_.on_waiting(
@@ -90,27 +98,6 @@ absl::Status Annotate(const absl::Status& status, absl::string_view prefix) {
   return annotated;
 }
 
-namespace {
-
-// Tries in a row that may follow a routing hint without a pause. Two members that each name the other must
-// not make the caller spin.
-constexpr int kHintsWithoutWait = 3;
-
-// Doubling more often than this would only overflow; wait_max cuts long before.
-constexpr int kDoublingsMax = 30;
-
-absl::Duration HintedWait(const absl::Status& status) {
-  const auto detail = DetailOf(status);
-  return detail.has_value() ? absl::Milliseconds(detail->retry_after_ms()) : absl::ZeroDuration();
-}
-
-// A group is without a leader for less than a second: nobody should sleep through its return.
-constexpr absl::Duration kShortWait = absl::Milliseconds(100);
-// A shard on its way between two groups, which name each other, is without one for some milliseconds.
-constexpr absl::Duration kHandOverWait = absl::Milliseconds(5);
-
-}  // namespace
-
 TryOutcome OutcomeOf(const absl::Status& status) {
   if (status.ok()) {
     return TryOutcome::kSuccess;
@@ -146,12 +133,9 @@ TryOutcome OutcomeOf(const absl::Status& status) {
 }
 
 bool IsRoutingHint(const absl::Status& status) {
-  const auto detail = DetailOf(status);
-  if (!detail.has_value()) {
-    return false;
-  }
-  return detail->reason() == v1::REASON_WRONG_GROUP ||
-         (detail->reason() == v1::REASON_NOT_LEADER && !detail->leader_address().empty());
+  const v1::ErrorDetail detail = DetailOf(status).value_or(v1::ErrorDetail());
+  return detail.reason() == v1::REASON_WRONG_GROUP ||
+         (detail.reason() == v1::REASON_NOT_LEADER && !detail.leader_address().empty());
 }
 
 RetryDecision DecideRetry(const RetryLimits& limits, int tries, absl::Duration elapsed,
@@ -174,7 +158,8 @@ RetryDecision DecideRetry(const RetryLimits& limits, int tries, absl::Duration e
   if (left <= absl::ZeroDuration()) {
     return {};
   }
-  return {true, std::min(std::max(wait, HintedWait(status)), left)};
+  const uint32_t hinted_ms = DetailOf(status).value_or(v1::ErrorDetail()).retry_after_ms();
+  return {true, std::min(std::max(wait, absl::Milliseconds(hinted_ms)), left)};
 }
 
 }  // namespace ballast::client

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
@@ -135,8 +136,7 @@ class RetryLoop {
   const Cancellation* const cancel_;
   Rng rng_;
   SteadyTime begin_;
-  SteadyTime last_report_;
-  bool reported_ = false;
+  std::optional<SteadyTime> last_report_;
   bool any_unknown_ = false;
   int tries_ = 0;
   int hints_ = 0;  // routing hints that the latest tries got, in a row

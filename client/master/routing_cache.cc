@@ -2,7 +2,7 @@
 #include "client/master/routing_cache.h"
 
 #include <algorithm>
-#include <utility>
+#include <ranges>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
@@ -21,8 +21,7 @@ absl::Status NoGroupYet() {
 }
 
 bool IsMember(const GroupMembers& group, absl::string_view address) {
-  return std::any_of(group.masters.begin(), group.masters.end(),
-                     [&](const MasterEndpoint& m) { return m.address == address; });
+  return std::ranges::contains(group.masters, address, &MasterEndpoint::address);
 }
 
 }  // namespace
@@ -141,12 +140,7 @@ absl::StatusOr<Route> RoutingCache::Find(const Target& target) {
 
 absl::StatusOr<std::vector<GroupId>> RoutingCache::Groups() {
   ASSIGN_OR_RETURN(const ShardConfig config, Configuration());
-  std::vector<GroupId> ids;
-  ids.reserve(config.groups.size());
-  for (const GroupMembers& group : config.groups) {
-    ids.push_back(group.group);
-  }
-  return ids;
+  return std::ranges::to<std::vector>(std::views::transform(config.groups, &GroupMembers::group));
 }
 
 absl::StatusOr<std::vector<GroupId>> RoutingCache::NewestGroups() {
@@ -231,11 +225,9 @@ void RoutingCache::Avoid(const Route& route) {
   if (current != route.address) {
     return;  // another call has moved on already
   }
-  size_t index = 0;
-  while (index < group->masters.size() && group->masters[index].address != current) {
-    ++index;
-  }
-  preferred_[route.group] = group->masters[(index + 1) % group->masters.size()].address;
+  const auto at = std::ranges::find(group->masters, current, &MasterEndpoint::address);
+  const auto next = static_cast<size_t>(at - group->masters.begin()) + 1;
+  preferred_[route.group] = group->masters[next % group->masters.size()].address;
 }
 
 }  // namespace ballast::client

@@ -20,13 +20,12 @@
 namespace ballast::client {
 
 // The shard controller as the data paths need it: a seam, so that they can be tested without one.
-// Thread-safe; both calls block and do their own retrying.
+// Thread-safe; CurrentConfiguration blocks and does its own retrying.
 class ClusterSource {
  public:
   virtual ~ClusterSource() = default;
   // The current configuration; version 0 while there is none.
   virtual absl::StatusOr<v1::Configuration> CurrentConfiguration() = 0;
-  virtual absl::StatusOr<v1::Registry> CurrentRegistry() = 0;
   // The shards that were on their way between groups at the latest answer to CurrentConfiguration.
   virtual std::vector<v1::MovingShard> MovingShards() { return {}; }
 };

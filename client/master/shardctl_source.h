@@ -61,13 +61,10 @@ class ShardctlSource final : public ClusterSource {
         known_(std::move(known)) {}
 
   absl::StatusOr<v1::Configuration> CurrentConfiguration() override;
-  absl::StatusOr<v1::Registry> CurrentRegistry() override {
-    return CurrentRegistry(absl::InfiniteDuration());
-  }
   std::vector<v1::MovingShard> MovingShards() override;
-  // The same, for callers that wait no longer than `limit`.
+  // For callers that wait no longer than `limit`.
   absl::StatusOr<v1::Configuration> CurrentConfiguration(absl::Duration limit);
-  absl::StatusOr<v1::Registry> CurrentRegistry(absl::Duration limit);
+  absl::StatusOr<v1::Registry> CurrentRegistry(absl::Duration limit = absl::InfiniteDuration());
 
  private:
   absl::Duration Limit();

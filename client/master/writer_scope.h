@@ -12,16 +12,19 @@ namespace ballast::client {
 // Scopes nest. The innermost one counts, except that WRITER_STORE stays in force.
 class WriterScope {
  public:
-  explicit WriterScope(v1::Writer writer);
-  ~WriterScope();
+  explicit WriterScope(v1::Writer writer) {
+    if (outer_ != v1::WRITER_STORE) current_ = writer;
+  }
+  ~WriterScope() { current_ = outer_; }
   WriterScope(const WriterScope&) = delete;
   WriterScope& operator=(const WriterScope&) = delete;
 
   // WRITER_UNSPECIFIED outside any scope.
-  static v1::Writer Current();
+  static v1::Writer Current() { return current_; }
 
  private:
-  const v1::Writer outer_;
+  static inline thread_local v1::Writer current_ = v1::WRITER_UNSPECIFIED;
+  const v1::Writer outer_ = current_;
 };
 
 // Wraps the body of a new thread, so that it continues the scope of this one.

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -63,6 +64,25 @@ absl::StatusOr<std::vector<Response>> AskAllShards(MetadataClient& metadata, con
     }
     if (!loop.AgainUnsent(Migrating())) return loop.Explain(Migrating());
     metadata.routing().Refresh(config.version).IgnoreError();
+  }
+}
+
+// Sends an order to all groups, and again until their responses have named each shard. `on_response` gets all.
+template <typename Response, typename Request>
+absl::Status TellAllShards(MetadataClient& metadata, const Request& request,
+                           const CallControl& control, const auto& on_response) {
+  RetryLoop loop(metadata.environment(), control.limits.value_or(metadata.limits()),
+                 control.cancel);
+  std::set<uint32_t> done;
+  while (true) {
+    ASSIGN_OR_RETURN(const auto responses, metadata.AskGroups<Response>(request, control));
+    for (const auto& [group, response] : responses) {
+      done.insert(response.shards().begin(), response.shards().end());
+      on_response(response);
+    }
+    ASSIGN_OR_RETURN(const uint32_t shard_count, metadata.routing().ShardCount());
+    if (done.size() == shard_count) return absl::OkStatus();
+    if (!loop.AgainUnsent(Migrating())) return loop.Explain(Migrating());
   }
 }
 

@@ -56,14 +56,10 @@ ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max)
   memory_.emplace(file_.get() < 0 ? capacity_bytes : kFillStepBytes);
 }
 
-ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes) : ChunkBuffer(capacity_bytes, StreamMemory()) {}
-
 ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, StreamMemory counted)
     : capacity_bytes_(capacity_bytes),
       counted_(std::move(counted)),
       memory_(std::in_place, capacity_bytes) {}
-
-ChunkBuffer::~ChunkBuffer() = default;
 
 uint64_t ChunkBuffer::spooled_bytes() { return spooled_chunk_bytes; }
 

@@ -21,9 +21,7 @@ class ChunkBuffer {
  public:
   ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max);
   // In memory that the caller has counted.
-  explicit ChunkBuffer(uint64_t capacity_bytes);
-  ChunkBuffer(uint64_t capacity_bytes, StreamMemory counted);
-  ~ChunkBuffer();
+  explicit ChunkBuffer(uint64_t capacity_bytes, StreamMemory counted = {});
 
   // Replaces what it holds by what `source` gives, up to the capacity; returns how much that is.
   // If `transfer` is released meanwhile, the chunk continues in a file.

@@ -52,9 +52,7 @@ absl::Status ChunkPages::CheckPage(const Page& page) const {
 }
 
 const v1::ChunkInfo* ChunkPages::Find(const Page& page, uint64_t offset) {
-  const auto behind = std::upper_bound(
-      page.begin(), page.end(), offset,
-      [](uint64_t o, const v1::ChunkInfo& chunk) { return o < chunk.offset_bytes(); });
+  const auto behind = std::ranges::upper_bound(page, offset, {}, &v1::ChunkInfo::offset_bytes);
   const bool here = behind != page.begin() &&
                     offset - std::prev(behind)->offset_bytes() < std::prev(behind)->length_bytes();
   return here ? &*std::prev(behind) : nullptr;
@@ -89,19 +87,9 @@ std::vector<v1::ChunkInfo> ChunkPages::AtHand(uint64_t begin, uint64_t end) cons
 }
 
 absl::StatusOr<v1::ChunkInfo> ChunkPages::Holding(uint64_t offset) {
-  {
-    absl::MutexLock lock(&mu_);
-    if (const v1::ChunkInfo* chunk = Find(page_, offset)) {
-      return *chunk;
-    }
-  }
+  if (Page at_hand = AtHand(offset, offset + 1); !at_hand.empty()) return std::move(at_hand[0]);
   absl::MutexLock fetch_lock(&fetch_mu_);
-  {
-    absl::MutexLock lock(&mu_);
-    if (const v1::ChunkInfo* chunk = Find(page_, offset)) {
-      return *chunk;
-    }
-  }
+  if (Page at_hand = AtHand(offset, offset + 1); !at_hand.empty()) return std::move(at_hand[0]);
   v1::GetChunksRequest request;
   request.set_offset_bytes(offset);
   if (offset < end_) request.set_length_bytes(end_ - offset);
@@ -139,13 +127,11 @@ absl::StatusOr<ChunkPages::Page> ChunkPages::Fetch(v1::GetChunksRequest request)
   request.set_with_stripes(true);
   request.set_with_content(true);
   const auto response = metadata_.Ask<v1::GetChunksResponse>(request, control_);
-  if (!response.ok()) {
-    if (ReasonOf(response.status()) == v1::REASON_OBJECT_NOT_FOUND) {
-      return MakeError(v1::REASON_GENERATION_GONE,
-                       absl::StrCat("'", object_.key(), "' was removed while it was being read"));
-    }
-    return response.status();
+  if (ReasonOf(response.status()) == v1::REASON_OBJECT_NOT_FOUND) {
+    return MakeError(v1::REASON_GENERATION_GONE,
+                     absl::StrCat("'", object_.key(), "' was removed while it was being read"));
   }
+  RETURN_IF_ERROR(response.status());
   Page page(response->chunks().begin(), response->chunks().end());
   if (page.empty()) {
     return absl::InternalError("the master's chunk list is truncated");

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -30,6 +29,14 @@ struct Piece {
   uint64_t length() const { return end - begin; }
   bool IsWholeChunk() const { return begin == 0 && end == chunk.length_bytes(); }
 };
+
+// A ChunkReader::Deliver that puts a piece at `out`, unless it was read to there.
+inline auto DeliverTo(char* out) {
+  return [out](uint64_t offset, absl::string_view bytes) {
+    if (bytes.data() != out + offset) bytes.copy(out + offset, bytes.size());
+    return absl::OkStatus();
+  };
+}
 
 // Gets the bytes of single pieces from whichever replica has them.
 //

@@ -96,11 +96,7 @@ class ChunkReader::CompressedRead {
   void ReadAtOnce() {
     const auto memory = std::make_unique_for_overwrite<char[]>(chunk_.stored_bytes);
     stored_.destination = memory.get();
-    const auto keep = [&](uint64_t offset, absl::string_view bytes) {
-      if (bytes.data() != memory.get() + offset) bytes.copy(memory.get() + offset, bytes.size());
-      return absl::OkStatus();
-    };
-    if (!Fetch(0, chunk_.stored_bytes, keep)) return;
+    if (!Fetch(0, chunk_.stored_bytes, DeliverTo(memory.get()))) return;
     const absl::string_view bytes(memory.get(), chunk_.stored_bytes);
     ParseIndex(bytes.substr(chunk_.index_offset()));
     if (index_ != nullptr) {
@@ -351,12 +347,8 @@ class ChunkReader::StripeRead {
   }
 
   bool FetchInto(const StripeGeometry::Extent& extent, char* out, absl::Status& fatal) {
-    const auto keep = [out](uint64_t offset, absl::string_view bytes) {
-      if (bytes.data() != out + offset) bytes.copy(out + offset, bytes.size());
-      return absl::OkStatus();
-    };
     Attempt attempt;
-    Fetch(extent.index, PieceOf(extent, out), keep, attempt);
+    Fetch(extent.index, PieceOf(extent, out), DeliverTo(out), attempt);
     fatal = attempt.fatal;
     return attempt.complete;
   }

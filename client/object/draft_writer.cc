@@ -36,6 +36,8 @@ constexpr RetryLimits kAbortLimits = {
 
 // For a smaller write, asking whether it fits would take a noticeable part of its time.
 constexpr uint64_t kCheckedBytesMin = MiB(32);
+// Chunks of another object wait in files beyond this much memory, unless a server admitted the copy.
+constexpr uint64_t kCopyMemoryBytesMax = MiB(32);
 
 std::string StorageClassOfWrite(const PutOptions& put) {
   const auto entry =
@@ -212,7 +214,9 @@ absl::Status DraftWriter::RunWorkers() {
   while (needs_threads && threads.size() < count &&
          TryStartThread(threads, InWriterScope([this] { WorkerMain(); }))) {
   }
-  if (!threads.empty()) StartExtraWorkers(extra, threads);
+  for (bool started = !threads.empty(); started && extra > 0; --extra) {
+    started = TryStartThread(threads, InWriterScope([this] { WorkerMain(/*extra=*/true); }));
+  }
   const bool works_itself = threads.empty() && count > 0;
   {
     absl::MutexLock lock(&mu_);
@@ -237,42 +241,28 @@ uint64_t DraftWriter::MemoryForExtraWorkers() const {
   return all - std::min(all, std::max(all / 4, of_others));
 }
 
-void DraftWriter::StartExtraWorkers(uint64_t count, std::vector<std::thread>& threads) {
-  for (uint64_t i = 0; i < count; ++i) {
-    if (!TryStartThread(threads, InWriterScope([this] { WorkerMain(/*extra=*/true); }))) return;
-  }
-}
-
 void DraftWriter::WorkerMain(bool extra) {
   LimitThreadCache();
+  if (const absl::Status status = StoreChunks(extra); !status.ok()) Fail(status);
+  absl::MutexLock lock(&mu_);
+  --workers_;
+  worker_ended_.NotifyAll();
+}
+
+absl::Status DraftWriter::StoreChunks(bool extra) {
   std::optional<ChunkBuffer> buffer;
   while (true) {
     // The next chunk may have to wait for a client that has paused.
     if (extra || transfer_ != nullptr) buffer.reset();
-    auto job = NextJob(buffer, extra);
-    if (!job.ok()) {
-      Fail(job.status());
-      break;
-    }
-    if (*job == nullptr) {
-      break;
-    }
-    if (const absl::Status compressed = Compress(**job, buffer); !compressed.ok()) {
-      Fail(compressed);
-      break;
-    }
-    absl::Status stored = StoreChunk(**job);
+    ASSIGN_OR_RETURN(const std::unique_ptr<Job> job, NextJob(buffer, extra));
+    if (job == nullptr) return absl::OkStatus();
+    RETURN_IF_ERROR(Compress(*job, buffer));
+    absl::Status stored = StoreChunk(*job);
     for (SpaceWait wait(metadata_, &stop_); !stored.ok() && wait.ShouldRetry(stored);) {
-      stored = StoreChunk(**job);
+      stored = StoreChunk(*job);
     }
-    if (!stored.ok()) {
-      Fail(stored);
-      break;
-    }
+    RETURN_IF_ERROR(stored);
   }
-  absl::MutexLock lock(&mu_);
-  --workers_;
-  worker_ended_.NotifyAll();
 }
 
 void DraftWriter::RenewUntilWorkersEnd() {
@@ -302,9 +292,7 @@ void DraftWriter::RenewUntilWorkersEnd() {
 void DraftWriter::Fail(const absl::Status& status) {
   {
     absl::MutexLock lock(&mu_);
-    if (failure_.ok()) {
-      failure_ = status;
-    }
+    failure_.Update(status);
   }
   stop_.Cancel();
 }
@@ -324,14 +312,15 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
   while (true) {
     std::vector<std::string> avoid = failed_here;
     for (std::string& id : health_.ToAvoid(RealClock().SteadyNow())) {
-      if (!Contains(avoid, id)) {
+      if (!std::ranges::contains(avoid, id)) {
         avoid.push_back(std::move(id));
       }
     }
     auto& sources = *job.copy.mutable_sources();
-    std::stable_partition(
-        sources.pointer_begin(), sources.pointer_end(),
-        [&](const v1::ReplicaLocation* s) { return !Contains(avoid, s->server_id()); });
+    std::stable_partition(sources.pointer_begin(), sources.pointer_end(),
+                          [&](const v1::ReplicaLocation* s) {
+                            return !std::ranges::contains(avoid, s->server_id());
+                          });
     absl::Status failed;
     bool refused_as_full = false;
     auto placement = TakePlacement(job.length_bytes, avoid, std::exchange(culprit, ""));
@@ -340,9 +329,8 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
     }
     if (placement.ok()) {
       const std::vector<v1::ReplicaLocation> chain = ChooseChain(job, *placement);
-      const auto roomy = std::count_if(
-          chain.begin(), chain.end(),
-          [&](const v1::ReplicaLocation& s) { return !full.contains(s.server_id()); });
+      const auto roomy = std::ranges::count_if(
+          chain, [&](const v1::ReplicaLocation& s) { return !full.contains(s.server_id()); });
       if (!full.empty() && static_cast<uint32_t>(roomy) < required_replicas_) {
         return MakeError(v1::REASON_NO_SPACE, "the disks are full; add disks or delete objects");
       }
@@ -362,15 +350,13 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
         if (ReasonOf(status) != v1::REASON_CHUNK_UNAVAILABLE) {
           return status;
         }
-        if (put_.progress != nullptr) {
-          put_.progress->bytes_done -= job.length_bytes;
-        }
+        Progressed(-job.length_bytes);
         failed_here.clear();
         absl::MutexLock lock(&mu_);
         placements_.clear();  // they are as outdated as this one
       } else if (ReasonOf(status) == v1::REASON_COPY_FAILED && !job.copy.sources().empty()) {
-        job.copy
-            .clear_sources();  // a reader finds other replicas, reports bad ones, and knows why not
+        // A reader finds other replicas, reports bad ones, and knows why not.
+        job.copy.clear_sources();
         continue;
       } else if (IsHopeless(status)) {
         return status;
@@ -380,7 +366,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
           full.insert(culprit);
           refused_as_full = true;
         }
-        if (!Contains(failed_here, culprit)) {
+        if (!std::ranges::contains(failed_here, culprit)) {
           failed_here.push_back(culprit);
         }
       }
@@ -417,9 +403,7 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
     const size_t wanted = std::min<uint64_t>(bytes, job.length_bytes - given);
     RETURN_IF_ERROR(*source_status = ReadJob(job, given, out, wanted));
     given += wanted;
-    if (put_.progress != nullptr) {
-      put_.progress->bytes_done += wanted;
-    }
+    Progressed(wanted);
     return wanted;
   };
   ChunkWriteRequest request;
@@ -433,9 +417,7 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
     request.data = job.buffer->memory();
   auto result = job.copy.sources().empty() ? transport_.WriteChunk(request, give)
                                            : transport_.CopyChunk(request, job.copy);
-  if (put_.progress != nullptr) {
-    put_.progress->bytes_done += (result.ok() ? job.length_bytes : 0) - given;  // may wrap
-  }
+  Progressed((result.ok() ? job.length_bytes : 0) - given);
   if (result.ok() && job.crc32c.value_or(result->crc32c) != result->crc32c) {
     *source_status = MakeError(v1::REASON_CHECKSUM_MISMATCH,
                                "what was read does not have its checksum; nothing was stored");
@@ -505,9 +487,7 @@ absl::Status DraftWriter::Seal(absl::Span<const Written> chunks) {
   TouchDraft();
   absl::MutexLock lock(&mu_);
   for (const auto& [job, placement, chain, result] : chunks) {
-    if (put_.progress != nullptr && job.content.has_value()) {
-      put_.progress->bytes_done += job.content->length_bytes() - job.length_bytes;
-    }
+    if (job.content.has_value()) Progressed(job.content->length_bytes() - job.length_bytes);
     const uint32_t replicas =
         placement.has_stripe() ? wanted_replicas_ : static_cast<uint32_t>(chain.size());
     least_replicas_ = least_replicas_ == 0 ? replicas : std::min(least_replicas_, replicas);
@@ -578,16 +558,13 @@ absl::StatusOr<PutResult> DraftWriter::Commit() {
         metadata_.Mutate<v1::FinishPartResponse>(std::move(request), Control()).status());
     return result;
   }
-  if (committed_.has_value()) {
-    RETURN_IF_ERROR(committed_->status());
-    result.generation = (*committed_)->generation();
-    result.version_id = (*committed_)->version_id();
-    return result;
+  if (!committed_.has_value()) {
+    committed_ = MutateGuarded<v1::CommitObjectResponse>(metadata_, put_.guard, MakeCommit(result),
+                                                         Control());
   }
-  ASSIGN_OR_RETURN(const auto response, MutateGuarded<v1::CommitObjectResponse>(
-                                            metadata_, put_.guard, MakeCommit(result), Control()));
-  result.generation = response.generation();
-  result.version_id = response.version_id();
+  RETURN_IF_ERROR(committed_->status());
+  result.generation = (*committed_)->generation();
+  result.version_id = (*committed_)->version_id();
   return result;
 }
 
@@ -609,13 +586,6 @@ void DraftWriter::Abort() {
 }
 
 // How a DraftWriter cuts its source into chunks.
-
-namespace {
-
-// Chunks of another object wait in files beyond this much memory, unless a server admitted the copy.
-constexpr uint64_t kCopyMemoryBytesMax = MiB(32);
-
-}  // namespace
 
 uint64_t DraftWriter::ChunkBytes() const {
   if (source_.rereadable()) {

@@ -8,7 +8,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -116,7 +115,7 @@ class DraftWriter {
 
   // An extra worker ends when the process has no memory to spare for its next chunk.
   void WorkerMain(bool extra = false);
-  void StartExtraWorkers(uint64_t count, std::vector<std::thread>& threads);
+  absl::Status StoreChunks(bool extra);
   uint64_t MemoryForExtraWorkers() const;
   // For the ChunkBuffer of so many bytes; 0 if it belongs in a file.
   uint64_t MemoryLimitFor(uint64_t bytes) const;
@@ -177,7 +176,6 @@ class DraftWriter {
   absl::Status Bind();
 
   // --- draft_writer_placement.cc ---
-  static bool Contains(const std::vector<std::string>& ids, const std::string& id);
   static bool NamesAny(const v1::ChunkPlacement& placement, const std::vector<std::string>& ids);
   // A handle nobody used, on servers other than `avoid` as far as there are others.
   // `culprit`: the server on which the chunk has just failed, if any.
@@ -193,6 +191,10 @@ class DraftWriter {
 
   void Fail(const absl::Status& status);
   void TouchDraft();
+  // Wraps on purpose, to take bytes back.
+  void Progressed(uint64_t bytes) const {
+    if (put_.progress != nullptr) put_.progress->bytes_done += bytes;
+  }
   CallControl Control() { return {&stop_, {}}; }
   // How many chunks one call allocates at most.
   uint64_t ChunksAhead() const;

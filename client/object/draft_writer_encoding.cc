@@ -9,7 +9,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/functional/function_ref.h"
-#include "absl/strings/str_cat.h"
 #include "client/chunk/chunk_route.h"
 #include "client/chunk/chunk_transport.h"
 #include "client/object/draft_writer.h"
@@ -42,6 +41,12 @@ struct StripeWriteResult {
 // Of each fragment. A step stays in the processor's cache while it is encoded, checksummed and sent.
 constexpr uint64_t kStripeStepBytes = KiB(256);
 
+// Encodes a chunk and writes its fragments to the servers of `stripe` side by side, one try. On success all
+// are durable, and `stripe` has the length and the checksums. After an error its handles are spent.
+//
+// Parity of a chunk in memory takes m/k of its length. Other input is read once, in small steps.
+// No thread is started.
+// `options`: the timeouts of each write. Requires: a valid geometry, and one server for each fragment.
 class StripeWrite {
  public:
   StripeWrite(const StripeInput& input, v1::Stripe& stripe)
@@ -152,29 +157,15 @@ class StripeWrite {
   std::optional<int> failed_fragment_;
 };
 
-// Encodes a chunk and writes its fragments to the servers of `stripe` side by side, one try. On success all
-// are durable, and `stripe` has the length and the checksums. After an error its handles are spent.
-//
-// Parity of a chunk in memory takes m/k of its length. Other input is read once, in small steps.
-// No thread is started.
-// `options`: the timeouts of each write. Requires: a valid geometry, and one server for each fragment.
-StripeWriteResult WriteStripe(ChunkTransport& transport, const ChunkWriteRequest& options,
-                              const StripeInput& input, v1::Stripe& stripe) {
-  CHECK(ErasureProfile::Of(stripe).coded());
-  return StripeWrite(input, stripe).Run(transport, options);
-}
-
 }  // namespace
 
 // How a DraftWriter gets handles and servers for its chunks, and which servers it avoids.
 
-bool DraftWriter::Contains(const std::vector<std::string>& ids, const std::string& id) {
-  return std::find(ids.begin(), ids.end(), id) != ids.end();
-}
-
 bool DraftWriter::NamesAny(const v1::ChunkPlacement& placement,
                            const std::vector<std::string>& ids) {
-  const auto named = [&](const v1::ReplicaLocation& s) { return Contains(ids, s.server_id()); };
+  const auto named = [&](const v1::ReplicaLocation& s) {
+    return std::ranges::contains(ids, s.server_id());
+  };
   return absl::c_any_of(placement.servers(), named) ||
          absl::c_any_of(placement.stripe().fragments(), [&](const v1::Stripe::Fragment& fragment) {
            return absl::c_any_of(fragment.replicas(), named);
@@ -187,7 +178,8 @@ absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(uint64_t length_by
   uint32_t count = 1;
   {
     absl::MutexLock lock(&mu_);
-    if (std::erase_if(placed_without_, [&](const auto& id) { return !Contains(avoid, id); }) > 0) {
+    if (std::erase_if(placed_without_,
+                      [&](const auto& id) { return !std::ranges::contains(avoid, id); }) > 0) {
       placements_.clear();
     }
     while (!placements_.empty()) {
@@ -242,9 +234,7 @@ std::string DraftWriter::Blame(const std::vector<v1::ReplicaLocation>& chain,
   std::string culprit = detail.has_value() && !detail->server_id().empty()
                             ? detail->server_id()
                             : chain.front().server_id();
-  const auto server = std::find_if(chain.begin(), chain.end(), [&](const v1::ReplicaLocation& s) {
-    return s.server_id() == culprit;
-  });
+  const auto server = std::ranges::find(chain, culprit, &v1::ReplicaLocation::server_id);
   const SteadyTime now = RealClock().SteadyNow();
   if (server != chain.end() && IsSilence(status)) {
     health_.FellSilent(*server, now);
@@ -329,9 +319,10 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryStripe(const Job& job, v1::Stri
   ChunkWriteRequest options;
   options.timeout = kChunkTimeout;
   options.leave_if_silent = leave_if_silent;
-  const StripeWriteResult written = WriteStripe(
-      transport_, options,
-      {job.length_bytes, held.buffer == nullptr ? nullptr : held.buffer->memory(), read}, stripe);
+  const StripeInput input{job.length_bytes,
+                          held.buffer == nullptr ? nullptr : held.buffer->memory(), read};
+  CHECK(ErasureProfile::Of(stripe).coded());
+  const StripeWriteResult written = StripeWrite(input, stripe).Run(transport_, options);
   if (written.failed_fragment.has_value()) {
     return NamingServer(written.status, stripe.fragments(*written.failed_fragment).replicas(0));
   }
@@ -342,7 +333,7 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryStripe(const Job& job, v1::Stri
                MakeError(v1::REASON_CHECKSUM_MISMATCH,
                          "what was read does not have its checksum; nothing was stored");
   }
-  if (put_.progress != nullptr) put_.progress->bytes_done += job.length_bytes;
+  Progressed(job.length_bytes);
   return ChunkWriteResult{stripe.length_bytes(), crc32c, {}};
 }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // How a DraftWriter stores the chunks of another object without moving their bytes.
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <optional>
 #include <string>
@@ -225,7 +224,7 @@ absl::StatusOr<bool> DraftWriter::LinkBatch(std::vector<v1::ChunkPlacement> plac
   RETURN_IF_ERROR(sealed);
   for (const Written& chunk : durable) {
     linked_.insert(chunk.job.position);
-    if (put_.progress != nullptr) put_.progress->bytes_done += chunk.job.length_bytes;
+    Progressed(chunk.job.length_bytes);
   }
   return works;
 }

@@ -142,14 +142,6 @@ bool ObjectLister::MayHaveMore() const {
   });
 }
 
-absl::StatusOr<std::vector<v1::ObjectInfo>> ObjectLister::Next(size_t limit) {
-  return Take(limit, /*fills=*/true);
-}
-
-absl::StatusOr<std::vector<v1::ObjectInfo>> ObjectLister::NextPage(size_t limit) {
-  return Take(limit, /*fills=*/false);
-}
-
 absl::StatusOr<std::vector<v1::ObjectInfo>> ObjectLister::Take(size_t limit, bool fills) {
   CHECK_GE(limit, 1u);
   std::vector<v1::ObjectInfo> objects;

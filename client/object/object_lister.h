@@ -41,9 +41,13 @@ class ObjectLister {
         as_of_(std::move(as_of)) {}
 
   // The next objects and folders, at most `limit` >= 1; fewer only at the end.
-  absl::StatusOr<std::vector<v1::ObjectInfo>> Next(size_t limit);
+  absl::StatusOr<std::vector<v1::ObjectInfo>> Next(size_t limit) {
+    return Take(limit, /*fills=*/true);
+  }
   // The same, but only what one call to each group brings, which bounds its memory. Empty only at the end.
-  absl::StatusOr<std::vector<v1::ObjectInfo>> NextPage(size_t limit);
+  absl::StatusOr<std::vector<v1::ObjectInfo>> NextPage(size_t limit) {
+    return Take(limit, /*fills=*/false);
+  }
   // False: what Next has given was all. Asks nobody.
   bool MayHaveMore() const;
 

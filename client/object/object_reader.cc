@@ -160,19 +160,10 @@ class RangeReader {
         .status();
   }
 
-  absl::StatusOr<Crc32c> ReadIntoDestination(const Piece& piece) {
-    return reader_.Read(piece, [&](uint64_t offset, absl::string_view bytes) {
-      if (bytes.data() != piece.destination + offset) {
-        std::copy(bytes.begin(), bytes.end(), piece.destination + offset);
-      }
-      return absl::OkStatus();
-    });
-  }
-
   absl::Status ReadIntoBuffer(Piece piece, uint64_t index) {
     Buffer buffer = TakeBuffer(piece.length());
     piece.destination = buffer.bytes.get();
-    ASSIGN_OR_RETURN(buffer.crc32c, ReadIntoDestination(piece));
+    ASSIGN_OR_RETURN(buffer.crc32c, reader_.Read(piece, DeliverTo(piece.destination)));
     buffer.piece = std::move(piece);
     absl::MutexLock lock(&mu_);
     if (released_ && index > next_delivery_) buffer.bytes.reset();
@@ -287,7 +278,7 @@ class RangeReader {
       step.begin = dropped.piece.begin + at;
       step.end = std::min(step.begin + step_bytes_, dropped.piece.end);
       step.destination = bytes.get();
-      ASSIGN_OR_RETURN(const Crc32c of_step, ReadIntoDestination(step));
+      ASSIGN_OR_RETURN(const Crc32c of_step, reader_.Read(step, DeliverTo(bytes.get())));
       crc32c = ConcatCrc32c(crc32c, of_step, step.length());
       // The chunk's checksum was computed from the first read.
       if (step.end == dropped.piece.end && crc32c != dropped.crc32c) {
@@ -309,9 +300,7 @@ class RangeReader {
   void Fail(const absl::Status& status) {
     {
       absl::MutexLock lock(&mu_);
-      if (failure_.ok()) {
-        failure_ = status;
-      }
+      failure_.Update(status);
     }
     stop_.Cancel();
   }
@@ -400,10 +389,7 @@ absl::StatusOr<GetResult> ObjectReader::Get(const std::string& key, Sink& sink,
     RETURN_IF_ERROR(reader.Run());
   }
   RETURN_IF_ERROR(sink.Finish());
-  GetResult result;
-  result.object = object.object();
-  result.delivered_bytes = end - begin;
-  return result;
+  return GetResult{.object = object.object(), .delivered_bytes = end - begin};
 }
 
 absl::StatusOr<std::unique_ptr<Source>> ObjectReader::OpenSource(const v1::ObjectInfo& object,
@@ -427,14 +413,9 @@ absl::StatusOr<std::unique_ptr<Source>> ObjectReader::OpenSource(const v1::Objec
   return source;
 }
 
-namespace {
-
-constexpr int kTriesMax = 3;
-
-}  // namespace
-
 absl::StatusOr<CopyResult> ObjectCopier::Copy(const std::string& source, const std::string& target,
                                               const CopyOptions& copy, uint64_t inline_bytes) {
+  constexpr int kTriesMax = 3;
   if (source == target) {
     return InvalidArgument(absl::StrCat("'", source, "' cannot be copied onto itself"));
   }
@@ -508,11 +489,7 @@ absl::StatusOr<size_t> ObjectSource::ReadAt(uint64_t offset, char* out, size_t b
       return absl::CancelledError("cancelled");
     }
     ASSIGN_OR_RETURN(const Piece piece, PieceAt(offset + done, bytes - done));
-    const auto deliver = [&](uint64_t at, absl::string_view got) {
-      got.copy(out + done + at, got.size());
-      return absl::OkStatus();
-    };
-    RETURN_IF_ERROR(reader_.Read(piece, deliver).status());
+    RETURN_IF_ERROR(reader_.Read(piece, DeliverTo(out + done)).status());
     done += piece.length();
   }
   return bytes;

@@ -12,8 +12,6 @@
 namespace ballast::client {
 namespace {
 
-thread_local TransferMemory* current_transfer_memory = nullptr;
-
 // The request's own state, and the frames of encryption and of the transport.
 constexpr uint64_t kTransferOverheadBytes = KiB(64);
 
@@ -56,13 +54,7 @@ uint64_t TransferCostBytes(const MemoryBudget& budget, TransferKind kind,
   return std::min(bytes, budget.transfer_bytes);
 }
 
-TransferMemory::TransferMemory() : outer_(std::exchange(current_transfer_memory, this)) {
-  LimitThreadCache();
-}
-
-TransferMemory::~TransferMemory() { current_transfer_memory = outer_; }
-
-TransferMemory* TransferMemory::Current() { return current_transfer_memory; }
+TransferMemory::TransferMemory() : outer_(std::exchange(current_, this)) { LimitThreadCache(); }
 
 bool TransferMemory::Release() {
   absl::MutexLock lock(&mu_);

@@ -36,7 +36,7 @@ uint64_t TransferCostBytes(const MemoryBudget& budget, TransferKind kind,
 class TransferMemory {
  public:
   TransferMemory();
-  ~TransferMemory();
+  ~TransferMemory() { current_ = outer_; }
   TransferMemory(const TransferMemory&) = delete;
   TransferMemory& operator=(const TransferMemory&) = delete;
 
@@ -54,13 +54,14 @@ class TransferMemory {
 
   // --- for transfers ---
   // The innermost one of this thread, or null.
-  static TransferMemory* Current();
+  static TransferMemory* Current() { return current_; }
   // Runs `exchange`, a call to the source or sink. Only meanwhile, Release runs `release`, until
   // that has succeeded. One call at a time.
   void WhileExchanging(const std::function<bool()>& release, const std::function<void()>& exchange);
   void set_release_spools(bool spools) { release_spools_ = spools; }
 
  private:
+  static inline thread_local TransferMemory* current_ = nullptr;
   TransferMemory* const outer_;
   std::atomic<bool> release_spools_{false};
   absl::Mutex mu_;  // held during a release, so that the transfer waits for its end

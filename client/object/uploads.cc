@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <tuple>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -17,8 +17,8 @@ namespace ballast::client {
 namespace {
 
 // The order of uploads.
-std::pair<std::string, uint64_t> Place(const v1::UploadInfo& upload) {
-  return {upload.key(), upload.upload_id()};
+bool IsUploadBefore(const v1::UploadInfo& a, const v1::UploadInfo& b) {
+  return a.key() != b.key() ? a.key() < b.key() : a.upload_id() < b.upload_id();
 }
 
 // Asks the groups again while a migration makes them miss a shard.
@@ -125,35 +125,11 @@ absl::StatusOr<UploadPage> Uploads::List(const std::string& prefix, const std::s
   request.set_after_upload_id(after_upload_id);
   request.set_limit(static_cast<uint32_t>(limit));
   ASSIGN_OR_RETURN(const auto answers, AskForAllUploads(metadata_, request, cancel));
-  UploadPage page;
-  // Behind the end of the shortest page not everything is known.
-  std::optional<std::pair<std::string, uint64_t>> end;
-  for (const auto& [group, answer] : answers) {
-    page.uploads.insert(page.uploads.end(), answer.uploads().begin(), answer.uploads().end());
-    if (answer.more() && !answer.uploads().empty()) {
-      const auto last = Place(*answer.uploads().rbegin());
-      end = end.has_value() ? std::min(*end, last) : last;
-    }
-  }
-  const auto in_order = [](const v1::UploadInfo& a, const v1::UploadInfo& b) {
-    return Place(a) < Place(b);
-  };
-  const auto same = [](const v1::UploadInfo& a, const v1::UploadInfo& b) {
-    return Place(a) == Place(b);
-  };
-  std::sort(page.uploads.begin(), page.uploads.end(), in_order);
-  // Both groups of a shard on its way may have told of it.
-  page.uploads.erase(std::unique(page.uploads.begin(), page.uploads.end(), same),
-                     page.uploads.end());
-  page.more = end.has_value();
-  std::erase_if(page.uploads, [&end](const v1::UploadInfo& upload) {
-    return end.has_value() && *end < Place(upload);
-  });
-  if (page.uploads.size() > limit) {
-    page.uploads.resize(limit);
-    page.more = true;
-  }
-  return page;
+  // Both groups of a shard on its way may have told of an upload.
+  auto merged = MergePages<v1::UploadInfo>(
+      std::ranges::to<std::vector>(std::views::values(answers)), limit,
+      [](auto& page) -> auto& { return *page.mutable_uploads(); }, IsUploadBefore);
+  return UploadPage{.uploads = std::move(merged.entries), .more = merged.more};
 }
 
 }  // namespace ballast::client

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
-#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -99,10 +98,7 @@ absl::StatusOr<ListResult> ListEntries(MetadataClient& metadata, const ListOptio
   auto merged = MergePages<v1::ObjectInfo>(
       *std::move(pages), limit, [](auto& page) -> auto& { return *page.mutable_objects(); },
       IsListedBefore);
-  ListResult result;
-  result.objects = std::move(merged.entries);
-  result.more = merged.more;
-  return result;
+  return ListResult{.objects = std::move(merged.entries), .more = merged.more};
 }
 
 absl::Status Versions::ForEachPage(
@@ -175,19 +171,8 @@ absl::StatusOr<uint64_t> Versions::SetLock(const std::string& key,
 }
 
 absl::Status Versions::SetRules(const v1::SetBucketRulesRequest& request) {
-  MetadataClient& metadata = client_.metadata();
-  RetryLoop loop(metadata.environment(), metadata.limits(), control_.cancel);
-  std::set<uint32_t> done;
-  while (true) {
-    const auto responses = metadata.AskGroups<v1::SetBucketRulesResponse>(request, control_);
-    RETURN_IF_ERROR(responses.status());
-    for (const auto& [group, response] : *responses) {
-      done.insert(response.shards().begin(), response.shards().end());
-    }
-    ASSIGN_OR_RETURN(const uint32_t shard_count, metadata.routing().ShardCount());
-    if (done.size() == shard_count) return absl::OkStatus();
-    if (!loop.AgainUnsent(Migrating())) return loop.Explain(Migrating());
-  }
+  return TellAllShards<v1::SetBucketRulesResponse>(client_.metadata(), request, control_,
+                                                   [](const auto&) {});
 }
 
 absl::StatusOr<std::vector<v1::BucketUsage>> Versions::Usage(

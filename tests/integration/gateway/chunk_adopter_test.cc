@@ -57,9 +57,6 @@ class ControllerSource final : public client::ClusterSource {
     if (!response.ok()) return response.status();
     return response->configuration();
   }
-  absl::StatusOr<v1::Registry> CurrentRegistry() override {
-    return absl::UnimplementedError("not needed");
-  }
   ShardctlClient& controller() { return controller_; }
 
  private:

@@ -45,8 +45,6 @@ absl::StatusOr<v1::Configuration> FakeCluster::CurrentConfiguration() {
   return configuration_;
 }
 
-absl::StatusOr<v1::Registry> FakeCluster::CurrentRegistry() { return v1::Registry(); }
-
 std::vector<v1::MovingShard> FakeCluster::MovingShards() {
   absl::MutexLock lock(&mu_);
   std::vector<v1::MovingShard> moving;

@@ -34,7 +34,6 @@ class FakeCluster final : public ClusterSource {
   explicit FakeCluster(const std::vector<std::string>& masters);
 
   absl::StatusOr<v1::Configuration> CurrentConfiguration() override;
-  absl::StatusOr<v1::Registry> CurrentRegistry() override;
   std::vector<v1::MovingShard> MovingShards() override;
 
   void Set(const v1::Configuration& configuration);
