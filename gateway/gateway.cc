@@ -6,10 +6,10 @@
 #include <thread>
 #include <utility>
 #include <variant>
-#include <vector>
 
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
+#include "common/base/status_macros.h"
 #include "gateway/protocol/dispatcher.h"
 #include "gateway/protocol/message_reader.h"
 #include "gateway/protocol/request.h"
@@ -160,9 +160,7 @@ absl::Status HandleMessages(MessageQueue& queue, Dispatcher& dispatcher, Clock& 
       written = output.Flush();
     }
     queue.Done();
-    if (!written.ok()) {
-      return written;
-    }
+    RETURN_IF_ERROR(written);
   }
   return output.Flush();
 }
@@ -205,9 +203,7 @@ BackendStarter::~BackendStarter() { thread_.join(); }
 absl::StatusOr<ClusterBackend*> BackendStarter::Wait() {
   absl::MutexLock lock(&mutex_);
   mutex_.Await(absl::Condition(&ended_));
-  if (!backend_.ok()) {
-    return backend_.status();
-  }
+  RETURN_IF_ERROR(backend_.status());
   return backend_->get();
 }
 

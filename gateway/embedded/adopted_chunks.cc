@@ -24,9 +24,7 @@ std::string AdoptedChunks::NameOf(ChunkHandle handle) const {
 
 void AdoptedChunks::Adopt(const std::string& name, ChunkHandle handle) {
   CHECK(handles_.emplace(name, handle).second);
-  Chunk chunk;
-  chunk.name = name;
-  CHECK(chunks_.emplace(handle, std::move(chunk)).second);
+  CHECK(chunks_.emplace(handle, Chunk{.name = name}).second);
 }
 
 // --- who holds what ------------------------------------------------------------------------------
@@ -52,11 +50,7 @@ void AdoptedChunks::RemoveLister(ChunkHandle handle, ServerIndex server) {
     return;
   }
   auto& listers = chunk->second.listed_by;
-  const auto it = std::find(listers.begin(), listers.end(), server);
-  if (it != listers.end()) {
-    *it = listers.back();
-    listers.pop_back();
-  }
+  listers.erase(std::remove(listers.begin(), listers.end(), server), listers.end());
 }
 
 std::vector<ChunkHandle> AdoptedChunks::TakeList(ServerIndex server,
@@ -146,8 +140,7 @@ std::vector<HeldReplica> AdoptedChunks::HeldBy(ServerIndex server) const {
       }
     }
   }
-  std::sort(held.begin(), held.end(),
-            [](const HeldReplica& a, const HeldReplica& b) { return a.handle < b.handle; });
+  std::ranges::sort(held, {}, &HeldReplica::handle);
   return held;
 }
 
@@ -222,20 +215,12 @@ std::vector<WantedReplicas> AdoptedChunks::NeedMoreReplicas(absl::Span<const Chu
 }
 
 void AdoptedChunks::SetWanted(ChunkHandle handle, uint32_t count) {
-  const auto chunk = chunks_.find(handle);
-  CHECK(chunk != chunks_.end());
-  chunk->second.wanted = count;
+  chunks_.at(handle).wanted = count;
 }
-
-namespace {
-
-// Smaller percentages are too rough to divide by.
-constexpr double kPctMin = 0.01;
-
-}  // namespace
 
 ReportedUsage::Usage ReportedUsage::OnReport(ServerIndex server, double pct,
                                              const AdoptedChunks::Tally& tally) {
+  constexpr double kPctMin = 0.01;  // smaller percentages are too rough to divide by
   pct = std::isfinite(pct) ? std::clamp(pct, 0.0, 100.0) : 0;
   if (tally.listed > 0 && pct >= kPctMin) {
     const double bytes = static_cast<double>(tally.listed) * static_cast<double>(chunk_bytes_);

@@ -102,10 +102,8 @@ ChunkAdopter::ChunkAdopter(client::MetadataClient& metadata, uint64_t chunk_byte
 }
 
 std::vector<absl::StatusOr<ChunkHandle>> ChunkAdopter::Adopt(absl::Span<const NewChunk> chunks) {
-  std::vector<Adoption> adoptions(chunks.size());
-  for (size_t i = 0; i < chunks.size(); ++i) {
-    adoptions[i].chunk = &chunks[i];
-  }
+  std::vector<Adoption> adoptions;
+  for (const NewChunk& chunk : chunks) adoptions.push_back({&chunk});
   // One batch with the next step of all that have not failed.
   const auto step = [&](auto make, auto take) {
     std::vector<Operation> operations;

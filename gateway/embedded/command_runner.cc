@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/executor.h"
@@ -75,16 +74,9 @@ void CommandRunner::RemoveFiles(RelayedServer& server, std::vector<ChunkHandle> 
   }
   executor_->Post([this, &server, handles = std::move(handles)] {
     chunkserver::ChunkStore* const store = stopping_ ? nullptr : hosted_->store(server.id);
+    if (store == nullptr) return;
     for (const ChunkHandle handle : handles) {
-      if (store == nullptr) {
-        return;
-      }
-      {
-        absl::MutexLock lock(&shared_.mu);
-        if (shared_.chunks.Holds(server.index, handle)) {
-          continue;  // it came back meanwhile
-        }
-      }
+      if (shared_.Holds(server.index, handle)) continue;  // it came back meanwhile
       const absl::Status status = store->Delete(handle, /*length_bytes=*/0);
       if (!status.ok() && !absl::IsNotFound(status)) {
         LogWarning("gateway.file_left", {{"server", server.name},
@@ -97,10 +89,8 @@ void CommandRunner::RemoveFiles(RelayedServer& server, std::vector<ChunkHandle> 
 
 bool CommandRunner::WaitForDeletes(const RelayedServer& server, absl::Duration timeout) {
   absl::MutexLock lock(&mu_);
-  const auto done = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    const auto it = deletes_.find(server.index);
-    return it == deletes_.end() || it->second == 0;
-  };
+  const auto done = [&]()
+                        ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return deletes_[server.index] == 0; };
   return deletes_ended_.WaitFor(mu_, timeout, done);
 }
 
@@ -142,21 +132,16 @@ absl::StatusOr<chunkserver::ChunkStore*> CommandRunner::OpenStore(const RelayedS
   if (chunkserver::ChunkStore* const store = hosted_->store(server.id)) {
     return store;
   }
-  chunkserver::HostedServer hosted;
-  hosted.server_id = server.id;
-  hosted.folder = JoinPath(folder_, server.id);
-  hosted.capacity_bytes = kStoreBytes;
-  hosted.capacity_is_nominal = true;
-  RETURN_IF_ERROR(hosted_->AddServer(hosted));
+  RETURN_IF_ERROR(hosted_->AddServer({.server_id = server.id,
+                                      .folder = JoinPath(folder_, server.id),
+                                      .capacity_bytes = kStoreBytes,
+                                      .capacity_is_nominal = true}));
   return hosted_->store(server.id);
 }
 
 absl::Status CommandRunner::MakeFile(const RelayedServer& server, ChunkHandle handle) {
-  {
-    absl::MutexLock lock(&shared_.mu);
-    if (!shared_.chunks.Holds(server.index, handle)) {
-      return absl::OkStatus();  // the store will say that it is not there
-    }
+  if (!shared_.Holds(server.index, handle)) {
+    return absl::OkStatus();  // the store will say that it is not there
   }
   ASSIGN_OR_RETURN(chunkserver::ChunkStore* const store, OpenStore(server));
   if (store->Stat(handle).ok()) {
@@ -205,9 +190,7 @@ void CommandRunner::Finish(RelayedServer& server, const v1::Command& command,
 }
 
 void CommandRunner::Report(RelayedServer& server) {
-  const auto waiting = to_report_.find(&server);
-  const int deletes = waiting->second;
-  to_report_.erase(waiting);
+  const int deletes = to_report_.extract(&server).mapped();
   if (stopping_) {
     return;
   }

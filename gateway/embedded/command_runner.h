@@ -4,9 +4,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -30,6 +28,11 @@ struct SharedChunks {
   std::vector<HeldReplica> HeldBy(ServerIndex server) ABSL_LOCKS_EXCLUDED(mu) {
     absl::MutexLock lock(&mu);
     return chunks.HeldBy(server);
+  }
+
+  bool Holds(ServerIndex server, ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu) {
+    absl::MutexLock lock(&mu);
+    return chunks.Holds(server, handle);
   }
 
   absl::Mutex mu;

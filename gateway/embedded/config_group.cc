@@ -38,10 +38,8 @@ absl::StatusOr<std::unique_ptr<ConfigGroup>> ConfigGroup::Start(FileSystem& fs,
   } else if (options.port == 0) {
     return controller.status();
   }
-  ShardctlClientOptions calls;
-  calls.addresses = {control};
-  calls.backoff_min = absl::Milliseconds(1);
-  group->control_ = std::make_unique<ShardctlClient>(std::move(calls));
+  group->control_ = std::make_unique<ShardctlClient>(
+      ShardctlClientOptions{.addresses = {control}, .backoff_min = absl::Milliseconds(1)});
   v1::EnterGroupRequest enter;
   enter.set_node(options.node);
   ASSIGN_OR_RETURN(const v1::EnterGroupResponse entered,
@@ -297,11 +295,9 @@ void GroupController::OnWatch(WatchCall call) {
 }
 
 void GroupController::Answer(uint64_t call_id) {
-  const auto it = waiting_.find(call_id);
-  if (it == waiting_.end()) {
-    return;
-  }
-  WatchCall& call = it->second;
+  const auto waiting = waiting_.extract(call_id);
+  if (waiting.empty()) return;
+  WatchCall& call = waiting.mapped();
   call.response->set_config_version(owners_.version().value());
   for (ConfigVersion next = ConfigVersion(call.request.after_config_version()).Next();
        next <= owners_.version() && call.response->configurations_size() < kConfigurationsPerAnswer;
@@ -312,7 +308,6 @@ void GroupController::Answer(uint64_t call_id) {
     *call.response->mutable_registry() = EmptyRegistry();
   }
   call.answer.Finish(absl::OkStatus());
-  waiting_.erase(it);
 }
 
 void GroupController::AnswerAll() {

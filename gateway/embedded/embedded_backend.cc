@@ -84,16 +84,18 @@ class EmbeddedBackend final : public ClientBackend {
     ASSIGN_OR_RETURN(RelayedServer* const server,
                      connection_.relay->FindOrRegister(heartbeat.server));
     had_heartbeat_ = true;
-    if (!NewNames(heartbeat.chunks).empty()) {
+    if (const std::vector<std::string> names = NewNames(heartbeat.chunks); !names.empty()) {
       // The masters must know the server before its chunks. And it is alive, even if a chunk cannot be
       // adopted.
       RETURN_IF_ERROR(SendBeat(*server, FactsOf(*server, heartbeat), age));
+      RETURN_IF_ERROR(Adopt(names, *server));
     }
-    ASSIGN_OR_RETURN(const std::vector<ChunkHandle> handles,
-                     FindOrAdopt(heartbeat.chunks, *server));
+    std::vector<ChunkHandle> handles;
     std::vector<ChunkHandle> dropped;
     {
       absl::MutexLock lock(&shared_.mu);
+      for (const std::string& name : heartbeat.chunks)
+        handles.push_back(*shared_.chunks.Find(name));
       dropped = shared_.chunks.TakeList(server->index, handles, sent_at);
     }
     runner_->RemoveFiles(*server, std::move(dropped));
@@ -138,17 +140,10 @@ class EmbeddedBackend final : public ClientBackend {
     std::vector<KnownMove> known;
     std::set<RelayedServer*> adopted;
     for (size_t i = 0; i < moves.size(); ++i) {
-      if (!had_heartbeat_) {
-        outcomes[i].status = AdoptMove(moves[i], &adopted);
-      }
-      if (outcomes[i].status.ok()) {
-        auto move = Find(moves[i]);
-        outcomes[i].status = move.status();
-        if (move.ok()) {
-          move->position = i;
-          known.push_back(*move);
-        }
-      }
+      const absl::Status ready = had_heartbeat_ ? absl::OkStatus() : AdoptMove(moves[i], &adopted);
+      const absl::StatusOr<KnownMove> move = ready.ok() ? Find(moves[i]) : ready;
+      outcomes[i].status = move.status();
+      if (move.ok()) known.emplace_back(*move).position = i;
     }
     if (!known.empty()) {
       RunMoves(known, &outcomes);
@@ -190,9 +185,8 @@ class EmbeddedBackend final : public ClientBackend {
                      EmbeddedCluster::Start(fs_, {.folder = scratch_->path(),
                                                   .heartbeat_interval = options_.heartbeat_interval,
                                                   .auto_rebalance = options_.auto_rebalance}));
-    chunkserver::HostedServersOptions hosting;
-    hosting.cluster_id = cluster_->cluster_id();
-    ASSIGN_OR_RETURN(auto hosted, chunkserver::HostedServers::Start(fs_, hosting));
+    ASSIGN_OR_RETURN(auto hosted, chunkserver::HostedServers::Start(
+                                      fs_, {.cluster_id = cluster_->cluster_id()}));
 
     client::ClientOptions client_options;
     client_options.cluster = {cluster_->shardctl_address()};
@@ -217,21 +211,6 @@ class EmbeddedBackend final : public ClientBackend {
 
   absl::StatusOr<Connection*> Connect() override { return &connection_; }
 
-  // The handles of names, adopting those that are new with `holder` as the only holder.
-  absl::StatusOr<std::vector<ChunkHandle>> FindOrAdopt(const std::vector<std::string>& names,
-                                                       RelayedServer& holder) {
-    if (const std::vector<std::string> new_names = NewNames(names); !new_names.empty()) {
-      RETURN_IF_ERROR(Adopt(new_names, holder));
-    }
-    std::vector<ChunkHandle> handles;
-    handles.reserve(names.size());
-    absl::MutexLock lock(&shared_.mu);
-    for (const std::string& name : names) {
-      handles.push_back(*shared_.chunks.Find(name));
-    }
-    return handles;
-  }
-
   std::vector<std::string> NewNames(const std::vector<std::string>& names) {
     std::vector<std::string> new_names;
     absl::MutexLock lock(&shared_.mu);
@@ -243,6 +222,7 @@ class EmbeddedBackend final : public ClientBackend {
     return new_names;
   }
 
+  // With `holder` as the only holder.
   absl::Status Adopt(const std::vector<std::string>& names, RelayedServer& holder) {
     std::vector<ChunkAdopter::NewChunk> chunks;
     for (const std::string& name : names) {
@@ -422,14 +402,10 @@ class EmbeddedBackend final : public ClientBackend {
     const SteadyTime end = RealClock().SteadyNow() + kSourceDeleteTimeout;
     // Polls all of them: the others must verify their replicas before the sources may delete theirs.
     PollUntil(involved, [&] {
-      if (RealClock().SteadyNow() >= end) {
-        return true;
-      }
-      absl::MutexLock lock(&shared_.mu);
-      return std::none_of(made.begin(), made.end(), [&](const KnownMove& move) {
-        shared_.mu.AssertHeld();
-        return shared_.chunks.Holds(move.from->index, move.handle);
-      });
+      const auto is_held = [&](const KnownMove& move) {
+        return shared_.Holds(move.from->index, move.handle);
+      };
+      return RealClock().SteadyNow() >= end || std::ranges::none_of(made, is_held);
     });
     for (RelayedServer* const source : sources) {
       runner_->WaitForDeletes(*source, kSourceDeleteTimeout);
@@ -490,15 +466,6 @@ class EmbeddedBackend final : public ClientBackend {
   bool had_heartbeat_ = false;  // in this session
 };
 
-}  // namespace
-
-absl::StatusOr<std::unique_ptr<ClusterBackend>> MakeEmbeddedBackend(
-    const EmbeddedBackendOptions& options) {
-  return EmbeddedBackend::Start(options);
-}
-
-namespace {
-
 constexpr char kAnyPort[] = "127.0.0.1:0";
 // The address of the only voter, as its folder needs one. Nobody uses it: there are no other voters,
 // and the shard controller knows the real port.
@@ -510,6 +477,11 @@ void OnDiskFailure(const absl::Status& status) {
 }
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<ClusterBackend>> MakeEmbeddedBackend(
+    const EmbeddedBackendOptions& options) {
+  return EmbeddedBackend::Start(options);
+}
 
 absl::StatusOr<std::unique_ptr<EmbeddedCluster>> EmbeddedCluster::Start(
     FileSystem& fs, const EmbeddedClusterOptions& options) {

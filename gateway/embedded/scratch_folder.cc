@@ -54,9 +54,7 @@ void RemoveLeftovers(const std::string& where) {
   for (std::filesystem::directory_iterator it(where, error), end; !error && it != end;
        it.increment(error)) {
     const std::string folder = it->path().string();
-    if (it->path().filename().string().rfind(kPrefix, 0) != 0) {
-      continue;
-    }
+    if (!it->path().filename().string().starts_with(kPrefix)) continue;
     if (const int lock = Lock(folder, /*flags=*/0); lock >= 0) {
       LogInfo("gateway.leftovers_removed", {{"folder", folder}});
       Remove(folder);

@@ -3,10 +3,9 @@
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/env/files/file_system.h"
+#include "common/env/files/forwarding_file_system.h"
 
 namespace ballast::gateway {
 
@@ -38,34 +37,17 @@ class ScratchFolder {
 //
 // Never use it for a folder that is opened again: what servers take for durable is not.
 // Concurrency, failure: as `base`, which must outlive it and its files.
-class UnsyncedFileSystem final : public FileSystem {
+class UnsyncedFileSystem final : public ForwardingFileSystem<UnsyncedFileSystem> {
  public:
   explicit UnsyncedFileSystem(FileSystem& base) : base_(base) {}
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
-  absl::Status Rename(const std::string& from, const std::string& to) override {
-    return base_.Rename(from, to);
-  }
-  absl::Status RenameExclusive(const std::string& from, const std::string& to) override {
-    return base_.RenameExclusive(from, to);
-  }
-  absl::Status Link(const std::string& from, const std::string& to) override {
-    return base_.Link(from, to);
-  }
-  absl::Status Remove(const std::string& path) override { return base_.Remove(path); }
-  absl::Status CreateDir(const std::string& path) override { return base_.CreateDir(path); }
-  absl::StatusOr<std::vector<std::string>> List(const std::string& path) override {
-    return base_.List(path);
-  }
-  absl::StatusOr<bool> Exists(const std::string& path) override { return base_.Exists(path); }
-  absl::StatusOr<uint64_t> FileSize(const std::string& path) override {
-    return base_.FileSize(path);
-  }
   absl::Status SyncDir(const std::string&) override { return absl::OkStatus(); }
-  absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    return base_.Lock(path);
+
+  template <typename Method, typename... Arguments>
+  auto Call(Method method, const Arguments&... arguments) {
+    return (base_.*method)(arguments...);
   }
-  absl::StatusOr<SpaceInfo> Space(const std::string& path) override { return base_.Space(path); }
 
  private:
   FileSystem& base_;

@@ -59,18 +59,18 @@ struct ClusterCall {
   }
   Answer operator()(const AddServerRequest& request) const {
     ASSIGN_OR_RETURN(const auto servers, cluster.AddServer(request.server, request.weight));
-    return PoolFields(servers);
+    return ReplyFields{{"servers", servers}};
   }
   Answer operator()(const RemoveServerRequest& request) const {
     ASSIGN_OR_RETURN(const auto servers, cluster.RemoveServer(request.server));
-    return PoolFields(servers);
+    return ReplyFields{{"servers", servers}};
   }
   Answer operator()(const GetServerRequest& request) const {
     ASSIGN_OR_RETURN(const auto servers, cluster.Route(request.key));
     if (servers.empty()) {
       return absl::UnavailableError("there is no server: add_server adds one");
     }
-    return GetServerFields(servers);
+    return ReplyFields{{"server", servers.front()}, {"servers", servers}};
   }
   Answer operator()(const ReadRequest& request) const {
     ASSIGN_OR_RETURN(const std::string value, cluster.Read(request.key));
@@ -130,7 +130,8 @@ std::string Dispatcher::Reply(const Message& message, absl::string_view type, Re
 }
 
 std::string Dispatcher::ErrorReply(const Message& message, ErrorCode code, absl::string_view text) {
-  return Reply(message, "error", ErrorFields(code, Excerpt(text, kErrorTextBytes)));
+  return Reply(message, "error",
+               {{"code", static_cast<int>(code)}, {"text", Excerpt(text, kErrorTextBytes)}});
 }
 
 bool NeedsCluster(const Request& request) { return !IsOneOf<Refusal, InitRequest>(request); }

@@ -29,21 +29,12 @@ constexpr std::array<bool, 256> kPlain = MakePlain();
 
 }  // namespace
 
-void EnvelopeFacts::Clear() {
-  for (Field* field : {&src, &dest, &msg_id}) {
-    field->known = false;
-    field->count = 0;
-    field->literal.clear();
-  }
-  has_body = false;
-}
-
 void JsonScanner::Begin() {
   state_ = State::kOpen;
   ignores_depth_ = false;
   expect_ = Expect::kValue;
   levels_.clear();
-  facts_.Clear();
+  facts_ = {};
   slot_ = Slot::kNone;
   in_body_ = false;
   kept_ = nullptr;
@@ -128,7 +119,7 @@ bool JsonScanner::Step(unsigned char c) {
       return IsSpace(c) || ((c == ']' || c == '}') && Close(c == '}'));
     case Expect::kString:
       if (c == '"') {
-        EndString();
+        string_is_name_ ? EndName() : EndValue();
         return true;
       }
       expect_ = Expect::kEscape;
@@ -136,16 +127,15 @@ bool JsonScanner::Step(unsigned char c) {
       return c == '\\';  // else a control character
     case Expect::kEscape:
       expect_ = c == 'u' ? Expect::kHex1 : Expect::kString;
-      Keep(absl::string_view(reinterpret_cast<const char*>(&c), 1));
-      return c == 'u' || c == '"' || c == '\\' || c == '/' || c == 'b' || c == 'f' || c == 'n' ||
-             c == 'r' || c == 't';
+      Keep(c);
+      return absl::string_view("u\"\\/bfnrt").find(c) != absl::string_view::npos;
     case Expect::kHex1:
     case Expect::kHex2:
     case Expect::kHex3:
     case Expect::kHex4:
       expect_ = expect_ == Expect::kHex4 ? Expect::kString
                                          : static_cast<Expect>(static_cast<int>(expect_) + 1);
-      Keep(absl::string_view(reinterpret_cast<const char*>(&c), 1));
+      Keep(c);
       return absl::ascii_isxdigit(c);
     case Expect::kLiteral:
       if (c != static_cast<unsigned char>(*literal_rest_)) {
@@ -159,7 +149,7 @@ bool JsonScanner::Step(unsigned char c) {
       break;
   }
   if (InNumber(c)) {
-    Keep(absl::string_view(reinterpret_cast<const char*>(&c), 1));
+    Keep(c);
     return true;
   }
   if (!NumberIsWhole()) {
@@ -202,7 +192,7 @@ bool JsonScanner::BeginValue(unsigned char c) {
   expect_ = c == '-' ? Expect::kMinus : c == '0' ? Expect::kZero : Expect::kDigits;
   if (slot_ == Slot::kMsgId) {
     Capture(&facts_.msg_id);
-    Keep(absl::string_view(reinterpret_cast<const char*>(&c), 1));
+    Keep(c);
   }
   return true;
 }
@@ -266,16 +256,8 @@ bool JsonScanner::Close(bool is_object) {
   return true;
 }
 
-void JsonScanner::EndString() {
-  if (string_is_name_) {
-    EndName();
-    expect_ = Expect::kColon;
-  } else {
-    EndValue();
-  }
-}
-
 void JsonScanner::EndName() {
+  expect_ = Expect::kColon;
   slot_ = Slot::kNone;
   if (kept_ == nullptr) {
     return;
@@ -308,7 +290,11 @@ EnvelopeFacts::Field* JsonScanner::FieldOf(Slot slot) {
 }
 
 void JsonScanner::EndValue() {
-  Captured();
+  if (field_ != nullptr) {
+    field_->known = field_->count == 1 && field_->literal.size() < kLiteralKeptMax;
+    field_ = nullptr;
+    kept_ = nullptr;
+  }
   slot_ = Slot::kNone;
   if (levels_.empty()) {
     state_ = State::kComplete;
@@ -323,14 +309,6 @@ void JsonScanner::Capture(EnvelopeFacts::Field* field) {
   field->literal.clear();
   kept_ = &field->literal;
   kept_max_ = kLiteralKeptMax;
-}
-
-void JsonScanner::Captured() {
-  if (field_ != nullptr) {
-    field_->known = field_->count == 1 && field_->literal.size() < kLiteralKeptMax;
-    field_ = nullptr;
-    kept_ = nullptr;
-  }
 }
 
 void JsonScanner::Keep(absl::string_view bytes) {

@@ -24,7 +24,6 @@ struct EnvelopeFacts {
   Field msg_id;           // number; of body
   bool has_body = false;  // an object
 
-  void Clear();
   // An object that has src, dest and body, whatever is in them.
   bool IsEnvelope() const { return src.known && dest.known && has_body; }
 };
@@ -96,13 +95,12 @@ class JsonScanner {
   bool Open(bool is_object);
   bool Close(bool is_object);
   size_t ScanString(absl::string_view bytes);
-  void EndString();
   void EndName();
   void EndValue();
   EnvelopeFacts::Field* FieldOf(Slot slot);
   void Capture(EnvelopeFacts::Field* field);
-  void Captured();
   void Keep(absl::string_view bytes);
+  void Keep(char c) { Keep({&c, 1}); }
 
   const size_t depth_max_;
   bool ignores_depth_ = false;

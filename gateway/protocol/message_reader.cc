@@ -19,6 +19,9 @@ constexpr absl::string_view kUnfinished = "the value is not finished";
 // A buffer that grew beyond this is given back after use.
 constexpr size_t kKeptCapacity = KiB(256);
 
+constexpr int64_t kLineCostMs = 1000 / BadInputLog::kPerSecond;
+constexpr int64_t kAllowanceMaxMs = BadInputLog::kBurst * kLineCostMs;
+
 // How many bytes of `bytes` belong to the current line, its newline included.
 size_t LineBytes(absl::string_view bytes) {
   const size_t newline = bytes.find('\n');
@@ -79,25 +82,23 @@ void MessageReader::Finish(ReaderSink& sink) {
 
 void MessageReader::Consume(absl::string_view bytes, ReaderSink& sink) {
   while (!bytes.empty()) {
-    size_t taken = 0;
     switch (mode_) {
       case Mode::kBetween:
-        taken = PassBlanks(bytes);
+        bytes.remove_prefix(PassBlanks(bytes));
         break;
       case Mode::kInValue:
-        taken = InValue(bytes, sink);
+        bytes.remove_prefix(InValue(bytes, sink));
         break;
       case Mode::kHoldLine:
-        taken = HoldLine(bytes, sink);
+        bytes.remove_prefix(HoldLine(bytes, sink));
         break;
       case Mode::kTooLarge:
-        taken = ScanTooLarge(bytes, sink);
+        bytes.remove_prefix(ScanTooLarge(bytes, sink));
         break;
       case Mode::kSkipping:
-        taken = SkipLine(bytes);
+        bytes.remove_prefix(SkipLine(bytes));
         break;
     }
-    bytes.remove_prefix(taken);
   }
 }
 
@@ -254,15 +255,6 @@ std::string MessageReader::TakeText() {
   CHECK_LE(text_.size(), limits_.value_bytes_max);
   return std::exchange(text_, {});
 }
-
-namespace {
-
-constexpr int64_t kLineCostMs = 1000 / BadInputLog::kPerSecond;
-constexpr int64_t kAllowanceMaxMs = BadInputLog::kBurst * kLineCostMs;
-
-}  // namespace
-
-BadInputLog::BadInputLog(Writer write) : write_(std::move(write)) {}
 
 void BadInputLog::Note(uint64_t line, absl::string_view problem, SteadyTime now) {
   const int64_t passed_ms = absl::ToInt64Milliseconds(now - refilled_at_);

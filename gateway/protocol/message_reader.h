@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 
 #include "absl/strings/string_view.h"
 #include "common/base/byte_units.h"
@@ -94,7 +95,7 @@ class BadInputLog {
 
   // Writes one line. False: it would have to wait, so the line counts as skipped.
   using Writer = std::function<bool(uint64_t line, absl::string_view problem, uint64_t skipped)>;
-  explicit BadInputLog(Writer write);
+  explicit BadInputLog(Writer write) : write_(std::move(write)) {}
 
   void Note(uint64_t line, absl::string_view problem, SteadyTime now);
   // At the end: writes how many lines were skipped.

@@ -413,25 +413,9 @@ ReplyFields ConfigUpdateFields(const UpdateOutcome& outcome) {
   return fields;
 }
 
-ReplyFields PoolFields(const std::vector<std::string>& servers) { return {{"servers", servers}}; }
-
-ReplyFields GetServerFields(const std::vector<std::string>& servers) {
-  CHECK(!servers.empty());
-  return {{"server", servers.front()}, {"servers", servers}};
-}
-
 ReplyFields ReadFields(const std::string& value) {
-  ReplyFields fields;
-  if (const auto json = ParseJson(value); json.ok()) {
-    fields["value"] = JsonText(CompactText(*json));
-  } else {
-    fields["value"] = value;
-  }
-  return fields;
-}
-
-ReplyFields ErrorFields(ErrorCode code, const std::string& text) {
-  return {{"code", static_cast<int>(code)}, {"text", text}};
+  const auto json = ParseJson(value);
+  return {{"value", json.ok() ? ReplyFields(JsonText(CompactText(*json))) : ReplyFields(value)}};
 }
 
 std::string ReplyLine(absl::string_view src, absl::string_view dest, absl::string_view type,

@@ -115,13 +115,8 @@ ReplyFields RebalanceCheckFields(const BalanceReport& report);
 ReplyFields RebalanceExecuteFields(absl::Span<const ChunkMove> moves,
                                    absl::Span<const MoveOutcome> outcomes);
 ReplyFields ConfigUpdateFields(const UpdateOutcome& outcome);
-// `servers`: all of the pool.
-ReplyFields PoolFields(const std::vector<std::string>& servers);
-// `servers`: not empty.
-ReplyFields GetServerFields(const std::vector<std::string>& servers);
 // `value`: any bytes. JSON text stands as it is, other text as a string.
 ReplyFields ReadFields(const std::string& value);
-ReplyFields ErrorFields(ErrorCode code, const std::string& text);
 
 // One line, newline included. `in_reply_to`: JSON text.
 std::string ReplyLine(absl::string_view src, absl::string_view dest, absl::string_view type,

@@ -39,6 +39,8 @@ absl::StatusOr<BalanceReport> ClientBackend::CheckBalance() {
 namespace {
 
 constexpr uint32_t kAllServers = 10'000;  // a pool has no more
+// The longest message, and so the longest value that one can carry.
+constexpr uint64_t kReadBytesMax = MiB(16);
 
 std::vector<std::string> NamesOf(const v1::Pool& pool) {
   std::vector<std::string> names;
@@ -93,13 +95,6 @@ absl::StatusOr<std::vector<std::string>> ClientBackend::Route(const std::string&
   RETURN_IF_ERROR(answer.status());
   return std::vector<std::string>(answer->servers().begin(), answer->servers().end());
 }
-
-namespace {
-
-// The longest message, and so the longest value that one can carry.
-constexpr uint64_t kReadBytesMax = MiB(16);
-
-}  // namespace
 
 absl::Status ClientBackend::CheckKey(const std::string& key) const {
   return !values_.reserved_prefix.empty() && absl::StartsWith(key, values_.reserved_prefix)

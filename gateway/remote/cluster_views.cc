@@ -38,17 +38,14 @@ std::vector<ServerRow> RowsOf(const v1::ListServersResponse& response) {
                     .chunk_count = alive ? server.chunk_count() : 0,
                     .last_heartbeat_ms_ago = server.last_heartbeat_ms_ago()});
   }
-  std::stable_sort(rows.begin(), rows.end(),
-                   [](const ServerRow& a, const ServerRow& b) { return a.server < b.server; });
+  std::ranges::stable_sort(rows, {}, &ServerRow::server);
   return rows;
 }
 
 BalanceReport BalanceOf(const v1::CheckBalanceResponse& response) {
-  BalanceReport report;
-  report.average_utilization_pct = response.average_utilization_pct();
-  report.overloaded = RowsOf(response.overloaded());
-  report.underloaded = RowsOf(response.underloaded());
-  return report;
+  return {.average_utilization_pct = response.average_utilization_pct(),
+          .overloaded = RowsOf(response.overloaded()),
+          .underloaded = RowsOf(response.underloaded())};
 }
 
 void WriteReplicaLists(absl::Span<const HeldReplica> held, const ReplicaFacts& facts,

@@ -4,13 +4,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/ascii.h"
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "client/master/metadata_client.h"
-#include "common/base/byte_units.h"
 #include "common/base/printable.h"
-#include "common/base/rng.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
@@ -263,21 +260,15 @@ absl::StatusOr<HeartbeatRelay::Commands> HeartbeatRelay::SendToAll(RelayedServer
     }
   }
   absl::MutexLock lock(&server.mu_);
-  if (!status.ok()) {
-    std::move(commands.begin(), commands.end(), std::back_inserter(server.waiting_commands_));
-    return status;
-  }
+  std::ranges::move(commands, std::back_inserter(server.waiting_commands_));
+  RETURN_IF_ERROR(status);
   // Not simply the first ones: another heartbeat may have delivered some of them meanwhile.
   std::erase_if(server.unsent_results_, [&](const v1::CommandResult& result) {
-    return std::any_of(
-        heartbeat.results().begin(), heartbeat.results().end(), [&](const v1::CommandResult& sent) {
-          return sent.command_id() == result.command_id() && sent.handle() == result.handle();
-        });
+    return absl::c_any_of(heartbeat.results(), [&](const v1::CommandResult& sent) {
+      return sent.command_id() == result.command_id() && sent.handle() == result.handle();
+    });
   });
-  commands.insert(commands.begin(), std::make_move_iterator(server.waiting_commands_.begin()),
-                  std::make_move_iterator(server.waiting_commands_.end()));
-  server.waiting_commands_.clear();
-  return commands;
+  return std::exchange(server.waiting_commands_, {});
 }
 
 // Only what is for the shards that one group owns, as chunk servers do.

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
@@ -176,8 +175,7 @@ class RemoteBackend final : public ClientBackend {
       }
     }
     other_names_[heartbeat.server] = heartbeat.chunks.size() - held.size();
-    std::sort(held.begin(), held.end(),
-              [](const HeldReplica& a, const HeldReplica& b) { return a.handle < b.handle; });
+    std::ranges::sort(held, {}, &HeldReplica::handle);
     ASSIGN_OR_RETURN(const HeartbeatRelay::Commands received,
                      cluster->relay->Send(*server, {heartbeat.disk_usage_pct, heartbeat.health},
                                           age, [&](HeartbeatRelay::Lists* lists) {
