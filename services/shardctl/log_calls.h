@@ -38,30 +38,24 @@ namespace ballast::shardctl {
 // destroyed. Polls passed in outlive it.
 class LogCalls {
  public:
-  LogCalls(Executor& executor, LogRpcs::Facts facts)
-      : rpcs_(executor, std::move(facts), [this] { return log_; }) {}
+  struct Hooks {
+    // Called when nobody can wait any longer, with the reason.
+    std::function<void(const absl::Status&)> fail_polls;
+    // Returns host:port of all controllers, on any thread.
+    std::function<std::vector<std::string>()> controllers;
+    // While this node leads, it can refuse a call that needs the leader.
+    std::function<absl::Status(const Caller&)> check_caller;
+  };
+
+  LogCalls(Executor& executor, LogRpcs::Facts facts, Hooks hooks)
+      : rpcs_(executor, std::move(facts), [this] { return log_; }), hooks_(std::move(hooks)) {}
 
   const std::string& cluster_id() const { return rpcs_.facts().cluster_id; }
-
-  // `fail_polls` is called when nobody can wait any longer, with the reason.
-  void SetPolls(std::function<void(const absl::Status&)> fail_polls) {
-    fail_polls_ = std::move(fail_polls);
-  }
-
-  // `controllers` returns host:port of all controllers, on any thread. Set before the first call.
-  void SetControllers(std::function<std::vector<std::string>()> controllers) {
-    controllers_ = std::move(controllers);
-  }
-
-  // While this node leads, `check` can refuse a call that needs the leader. Set before the first call.
-  void SetCallerCheck(std::function<absl::Status(const Caller&)> check) {
-    check_caller_ = std::move(check);
-  }
 
   template <typename Response>
   void AddControllers(Response& response) const {
     if constexpr (requires { response.add_controllers(""); }) {
-      for (const std::string& address : controllers_()) response.add_controllers(address);
+      for (const std::string& address : hooks_.controllers()) response.add_controllers(address);
     }
   }
 
@@ -71,14 +65,14 @@ class LogCalls {
     log_ = &log;
     log.SetRoleObserver([this](const ReplicatedLog::State& state) {
       if (log_ != nullptr && state.role != ReplicatedLog::Role::kLeader) {
-        fail_polls_(rpcs_.WithHint(NotLeaderError("")));
+        hooks_.fail_polls(rpcs_.WithHint(NotLeaderError("")));
       }
     });
   }
   // Afterwards the log is not used; waiting calls have been answered, later ones get NOT_READY.
   void Detach() {
     log_ = nullptr;
-    fail_polls_(rpcs_.NotServing());
+    hooks_.fail_polls(rpcs_.NotServing());
   }
 
   // Proposes the request's command; `fill(log::Result)` makes the response once it is applied.
@@ -98,7 +92,7 @@ class LogCalls {
                          }
                          // A follower names the leader instead, whose disk may have space.
                          if (log_->state().role == ReplicatedLog::Role::kLeader) {
-                           absl::Status refusal = check_caller_(caller);
+                           absl::Status refusal = hooks_.check_caller(caller);
                            if (grows) refusal.Update(log_->room().growth);
                            if (!refusal.ok()) return answer.Finish(refusal);
                          }
@@ -139,14 +133,11 @@ class LogCalls {
   }
 
   // `decide()` sees the current state, makes the response and returns the command that has to be
-  // applied before it is sent, if any. `fill` completes the response once that is applied.
+  // applied before it is sent, if any.
   using Decision = std::function<absl::StatusOr<std::optional<log::Command>>()>;
-  grpc::ServerUnaryReactor* Decide(grpc::CallbackServerContext* context, Decision decide,
-                                   std::function<void(const log::Result&)> fill = nullptr) {
-    return rpcs_.Start(context, [this, caller = CallerOf(*context), decide = std::move(decide),
-                                 fill = std::move(fill)](UnaryAnswer answer) {
-      DecideBehindBarrier(caller, std::move(answer), decide, fill);
-    });
+  grpc::ServerUnaryReactor* Decide(grpc::CallbackServerContext* context, Decision decide) {
+    return DecidePoll(
+        context, [] { return false; }, std::move(decide));
   }
 
   // Decide, for frequent polls. While this node leads and `unchanged()` holds, the caller learns nothing
@@ -158,10 +149,10 @@ class LogCalls {
         context, [this, caller = CallerOf(*context), unchanged = std::move(unchanged),
                   decide = std::move(decide)](UnaryAnswer answer) {
           if (log_ != nullptr && log_->state().role == ReplicatedLog::Role::kLeader &&
-              unchanged() && check_caller_(caller).ok()) {
+              unchanged() && hooks_.check_caller(caller).ok()) {
             return answer.Finish(decide().status());
           }
-          DecideBehindBarrier(caller, std::move(answer), decide, nullptr);
+          DecideBehindBarrier(caller, std::move(answer), decide);
         });
   }
 
@@ -213,24 +204,22 @@ class LogCalls {
   void BehindBarrier(const Caller& caller, UnaryAnswer answer, Then then) {
     rpcs_.BehindBarrier(std::move(answer),
                         [this, caller, then = std::move(then)](UnaryAnswer behind) mutable {
-                          if (const absl::Status known = check_caller_(caller); !known.ok())
+                          if (const absl::Status known = hooks_.check_caller(caller); !known.ok())
                             return behind.Finish(known);
                           then(std::move(behind));
                         });
   }
 
-  void DecideBehindBarrier(const Caller& caller, UnaryAnswer answer, Decision decide,
-                           std::function<void(const log::Result&)> fill) {
-    if (fill == nullptr) fill = [](const log::Result&) {};
-    BehindBarrier(caller, std::move(answer),
-                  [this, decide = std::move(decide), fill = std::move(fill)](UnaryAnswer behind) {
-                    const absl::StatusOr<std::optional<log::Command>> command = decide();
-                    if (command.ok() && command->has_value()) {
-                      Submit(std::move(behind), (*command)->SerializeAsString(), fill);
-                    } else {
-                      behind.Finish(command.status());
-                    }
-                  });
+  void DecideBehindBarrier(const Caller& caller, UnaryAnswer answer, Decision decide) {
+    BehindBarrier(
+        caller, std::move(answer), [this, decide = std::move(decide)](UnaryAnswer behind) {
+          const absl::StatusOr<std::optional<log::Command>> command = decide();
+          if (command.ok() && command->has_value()) {
+            Submit(std::move(behind), (*command)->SerializeAsString(), [](const log::Result&) {});
+          } else {
+            behind.Finish(command.status());
+          }
+        });
   }
 
   template <typename Fill>
@@ -269,13 +258,7 @@ class LogCalls {
   };
 
   LogRpcs rpcs_;
-  std::function<void(const absl::Status&)> fail_polls_ = [](const absl::Status&) {};
-  std::function<std::vector<std::string>()> controllers_ = [] {
-    return std::vector<std::string>();
-  };
-  std::function<absl::Status(const Caller&)> check_caller_ = [](const Caller&) {
-    return absl::OkStatus();
-  };
+  const Hooks hooks_;
   std::atomic<uint64_t> next_poll_{1};
   ReplicatedLog* log_ = nullptr;  // owned by the executor
 };

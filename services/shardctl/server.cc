@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/server.h"
 
-#include <map>
 #include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/memory/memory.h"
-#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
@@ -101,8 +99,10 @@ struct Server::State {
         watches_(*executor_, machine_),
         pool_watches_(*executor_, machine_),
         watched_(machine_, watches_, pool_watches_),
-        calls_(*executor_, {kService, identity().cluster_id, identity().Addresses(),
-                            identity().node, DeviceIdOfDirectory(fs, folder_->log_folder())}),
+        calls_(*executor_,
+               {kService, identity().cluster_id, identity().Addresses(), identity().node,
+                DeviceIdOfDirectory(fs, folder_->log_folder())},
+               MakeHooks()),
         service_(MakeShardctlService(calls_, machine_, watches_, options.security)),
         pools_(MakePoolService(calls_, machine_, pool_watches_)),
         backup_(*executor_, identity(), machine_),
@@ -110,16 +110,18 @@ struct Server::State {
         cluster_(MakeClusterService(calls_, machine_, options.security,
                                     [this] { return membership_.members(); })),
         transport_(
-            std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {
-    calls_.SetControllers([this] { return Controllers(); });
-    calls_.SetCallerCheck([this](const Caller& caller) {
-      return caller.role == Role::kNode ? CheckNodeIsKnown(machine_.cluster(), caller.principal_id)
-                                        : absl::OkStatus();
-    });
-    calls_.SetPolls([this](const absl::Status& status) {
+            std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {}
+
+  LogCalls::Hooks MakeHooks() {
+    const auto fail_polls = [this](const absl::Status& status) {
       watches_.FailAll(status);
       pool_watches_.FailAll(status);
-    });
+    };
+    const auto check_caller = [this](const Caller& caller) {
+      return caller.role == Role::kNode ? CheckNodeIsKnown(machine_.cluster(), caller.principal_id)
+                                        : absl::OkStatus();
+    };
+    return {fail_polls, [this] { return Controllers(); }, check_caller};
   }
 
   ~State() {

@@ -2,13 +2,10 @@
 #include "services/shardctl/shardctl_service.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/status_macros.h"
 #include "common/env/memory_budget.h"
 #include "common/routing/shard_router.h"
 #include "common/rpc/trust/process_security.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/control/watch_calls.h"
 
-#include "absl/strings/str_cat.h"
 #include "common/types/limits.h"
 
 namespace ballast::shardctl {
@@ -19,8 +18,8 @@ absl::StatusOr<v1::WatchResponse> WatchCalls::AnswerTo(const v1::WatchRequest& r
   size_t bytes = 0;
   for (uint64_t n = request.after_config_version();
        n < machine_.current_version().value() &&
-       answer.configurations_size() + answer.deltas_size() < limits_.configurations_max &&
-       bytes < limits_.configuration_bytes_max;
+       answer.configurations_size() + answer.deltas_size() < limits().configurations_max &&
+       bytes < limits().configuration_bytes_max;
        ++n) {
     const ShardConfig& next = *machine_.FindConfig(ConfigVersion(n + 1));
     if (request.takes_deltas() && request.after_config_version() > 0) {

@@ -23,9 +23,11 @@
 
 namespace ballast::shardctl {
 
-struct LongPollLimits {
+struct WatchLimits {
   size_t calls_max = 4096;  // calls that wait; more are refused
   absl::Duration wait_max = absl::Seconds(30);
+  int configurations_max = 64;              // in one answer
+  size_t configuration_bytes_max = MiB(2);  // in one answer, but always at least one
 };
 
 // Calls that wait for news: WatchCalls and PoolWatches say what news is. `Request` has wait_ms.
@@ -41,7 +43,7 @@ class LongPolls {
   using Answer = AnswerType;
   using Done = absl::AnyInvocable<void(absl::StatusOr<Answer>)>;
 
-  LongPolls(Executor& executor, LongPollLimits limits) : executor_(executor), limits_(limits) {}
+  LongPolls(Executor& executor, WatchLimits limits) : executor_(executor), limits_(limits) {}
   virtual ~LongPolls() = default;
 
   // `id` is the caller's name for the call, not in use. RESOURCE_EXHAUSTED / OVERLOADED goes to
@@ -63,12 +65,7 @@ class LongPolls {
     Call& call = calls_[id];
     call.request = request;
     call.done = std::move(done);
-    call.timer = executor_.RunAfter(wait, [this, id] {
-      const auto it = calls_.find(id);
-      if (it != calls_.end()) {
-        Finish(id, AnswerTo(it->second.request));
-      }
-    });
+    call.timer = executor_.RunAfter(wait, [this, id] { AnswerIfWaiting(id); });
   }
 
   // The caller has gone: answers CANCELLED if the call still waits.
@@ -94,6 +91,7 @@ class LongPolls {
   }
 
   size_t waiting() const { return calls_.size(); }
+  const WatchLimits& limits() const { return limits_; }
 
  private:
   struct Call {
@@ -106,11 +104,14 @@ class LongPolls {
   virtual absl::StatusOr<Answer> AnswerTo(const Request& request) = 0;
 
   void Finish(uint64_t id, absl::StatusOr<Answer> answer) {
-    const auto it = calls_.find(id);
-    Call call = std::move(it->second);
-    calls_.erase(it);
+    Call call = std::move(calls_.extract(id).mapped());
     executor_.Cancel(call.timer);
     call.done(std::move(answer));
+  }
+
+  void AnswerIfWaiting(uint64_t id) {
+    const auto it = calls_.find(id);
+    if (it != calls_.end()) Finish(id, AnswerTo(it->second.request));
   }
 
   void Wake() {
@@ -121,25 +122,13 @@ class LongPolls {
         concerned.push_back(id);
       }
     }
-    for (const uint64_t id : concerned) {
-      const auto it = calls_.find(id);
-      if (it != calls_.end()) {
-        Finish(id, AnswerTo(it->second.request));
-      }
-    }
+    for (const uint64_t id : concerned) AnswerIfWaiting(id);
   }
 
   Executor& executor_;
-  const LongPollLimits limits_;
+  const WatchLimits limits_;
   std::map<uint64_t, Call> calls_;
   bool wake_posted_ = false;
-};
-
-struct WatchLimits {
-  size_t calls_max = LongPollLimits().calls_max;
-  absl::Duration wait_max = LongPollLimits().wait_max;
-  int configurations_max = 64;              // in one answer
-  size_t configuration_bytes_max = MiB(2);  // in one answer, but always at least one
 };
 
 // Watch calls. Answers hold configurations in order from the caller's next, without gaps; when the
@@ -147,16 +136,13 @@ struct WatchLimits {
 class WatchCalls final : public LongPolls<v1::WatchRequest, v1::WatchResponse> {
  public:
   WatchCalls(Executor& executor, const ConfigMachine& machine, WatchLimits limits = {})
-      : LongPolls(executor, {limits.calls_max, limits.wait_max}),
-        machine_(machine),
-        limits_(limits) {}
+      : LongPolls(executor, limits), machine_(machine) {}
 
  private:
   bool HasNews(const v1::WatchRequest& request) const override;
   absl::StatusOr<v1::WatchResponse> AnswerTo(const v1::WatchRequest& request) override;
 
   const ConfigMachine& machine_;
-  const WatchLimits limits_;
   v1::Registry registry_;  // the machine's as of the last answer that needed it
 };
 

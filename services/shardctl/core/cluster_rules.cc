@@ -470,10 +470,7 @@ using StoredLayout = v1::shardctl_log::GroupLayout;
 constexpr uint32_t kSkippedGroupIds = 100;
 
 const StoredLayout::Group* FindStoredGroup(const StoredLayout& layout, uint32_t group_id) {
-  for (const StoredLayout::Group& group : layout.groups()) {
-    if (group.group_id() == group_id) return &group;
-  }
-  return nullptr;
+  return FindItem(layout.groups(), [&](const auto& group) { return group.group_id() == group_id; });
 }
 
 bool IsConfigured(const ShardConfig* config, uint32_t group_id) {

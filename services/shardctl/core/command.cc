@@ -57,18 +57,14 @@ absl::StatusOr<log::Command> CommandOf(const v1::JoinRequest& request) {
     added->set_node_id(master.node_id());
     added->set_address(master.address());
   }
-  if (request.has_expected_version()) {
-    join->set_expected_version(request.expected_version());
-  }
+  CopyExpectedVersion(request, *join);
   return command;
 }
 
 absl::StatusOr<log::Command> CommandOf(const v1::LeaveRequest& request) {
   log::Command command;
   command.mutable_leave()->set_group_id(request.group_id());
-  if (request.has_expected_version()) {
-    command.mutable_leave()->set_expected_version(request.expected_version());
-  }
+  CopyExpectedVersion(request, *command.mutable_leave());
   return command;
 }
 
@@ -76,9 +72,7 @@ absl::StatusOr<log::Command> CommandOf(const v1::MoveRequest& request) {
   log::Command command;
   command.mutable_move()->set_shard(request.shard());
   command.mutable_move()->set_group_id(request.group_id());
-  if (request.has_expected_version()) {
-    command.mutable_move()->set_expected_version(request.expected_version());
-  }
+  CopyExpectedVersion(request, *command.mutable_move());
   return command;
 }
 
@@ -90,18 +84,14 @@ absl::StatusOr<log::Command> CommandOf(const v1::SetGroupWeightRequest& request)
   log::Command command;
   command.mutable_set_weight()->set_group_id(request.group_id());
   command.mutable_set_weight()->set_weight(request.weight());
-  if (request.has_expected_version()) {
-    command.mutable_set_weight()->set_expected_version(request.expected_version());
-  }
+  CopyExpectedVersion(request, *command.mutable_set_weight());
   return command;
 }
 
 absl::StatusOr<log::Command> CommandOf(const v1::CancelMoveRequest& request) {
   log::Command command;
   command.mutable_cancel()->set_shard(request.shard());
-  if (request.has_expected_version()) {
-    command.mutable_cancel()->set_expected_version(request.expected_version());
-  }
+  CopyExpectedVersion(request, *command.mutable_cancel());
   return command;
 }
 
@@ -155,25 +145,7 @@ absl::StatusOr<log::Command> CommandOf(const v1::SetServerLabelRequest& request)
 absl::StatusOr<log::Command> CommandOf(const v1::UpdateSettingsRequest& request) {
   log::Command command;
   log::Command::UpdateSettings* update = command.mutable_update_settings();
-  if (request.has_default_replicas()) update->set_default_replicas(request.default_replicas());
-  if (request.has_min_replicas()) update->set_min_replicas(request.min_replicas());
-  if (request.has_inline_bytes()) update->set_inline_bytes(request.inline_bytes());
-  if (request.has_heartbeat_interval_ms()) {
-    update->set_heartbeat_interval_ms(request.heartbeat_interval_ms());
-  }
-  if (request.has_draft_expiry_ms()) update->set_draft_expiry_ms(request.draft_expiry_ms());
-  if (request.has_grace_ms()) update->set_grace_ms(request.grace_ms());
-  if (request.has_session_idle_ms()) update->set_session_idle_ms(request.session_idle_ms());
-  if (request.has_repair_server_mbps())
-    update->set_repair_server_mbps(request.repair_server_mbps());
-  if (request.has_repair_total_mbps()) update->set_repair_total_mbps(request.repair_total_mbps());
-  if (request.has_rebalance_server_mbps())
-    update->set_rebalance_server_mbps(request.rebalance_server_mbps());
-  if (request.has_rebalance_total_mbps())
-    update->set_rebalance_total_mbps(request.rebalance_total_mbps());
-  if (request.has_rebalance_auto()) update->set_rebalance_auto(request.rebalance_auto());
-  if (request.has_scrub_days()) update->set_scrub_days(request.scrub_days());
-  if (request.has_master_groups()) update->set_master_groups(request.master_groups());
+  CopyNumericSettings(request, *update);
   update->set_compression(static_cast<uint32_t>(request.compression()));
   if (request.has_set_protection()) LogProtection(request.set_protection(), *update);
   update->set_remove_protection(request.remove_protection());
@@ -299,12 +271,24 @@ GroupMembers MembersOf(const log::Group& group) {
   for (const log::Group::Master& master : group.masters()) {
     members.masters.push_back({NodeId(master.node_id()), master.address()});
   }
-  std::sort(members.masters.begin(), members.masters.end(),
-            [](const MasterEndpoint& a, const MasterEndpoint& b) { return a.node < b.node; });
+  std::ranges::sort(members.masters, {}, &MasterEndpoint::node);
   return members;
 }
 
 absl::Status ValidateLogGroup(const log::Group& group) { return ValidateGroup(ToWire(group)); }
+
+void CopyNumericSettings(const google::protobuf::Message& from, google::protobuf::Message& to) {
+  for (const char* const name :
+       {"default_replicas", "min_replicas", "inline_bytes", "heartbeat_interval_ms",
+        "draft_expiry_ms", "grace_ms", "session_idle_ms", "repair_server_mbps", "repair_total_mbps",
+        "rebalance_server_mbps", "rebalance_total_mbps", "rebalance_auto", "scrub_days",
+        "master_groups"}) {
+    const auto* const field = from.GetDescriptor()->FindFieldByName(name);
+    if (!from.GetReflection()->HasField(from, field)) continue;
+    to.GetReflection()->SetUInt32(&to, to.GetDescriptor()->FindFieldByName(name),
+                                  from.GetReflection()->GetUInt32(from, field));
+  }
+}
 
 v1::MovingShard ToWire(const log::Migration& migration) {
   v1::MovingShard wire;
@@ -328,21 +312,10 @@ v1::RegisteredServer ToWire(const log::Server& server) {
 
 v1::Settings ToWire(const log::Settings& settings) {
   v1::Settings wire;
-  wire.set_default_replicas(settings.default_replicas());
-  wire.set_min_replicas(settings.min_replicas());
-  wire.set_inline_bytes(settings.inline_bytes());
-  wire.set_heartbeat_interval_ms(settings.heartbeat_interval_ms());
-  wire.set_draft_expiry_ms(settings.draft_expiry_ms());
-  wire.set_grace_ms(settings.grace_ms());
-  wire.set_session_idle_ms(settings.session_idle_ms());
-  wire.set_repair_server_mbps(settings.repair_server_mbps());
-  wire.set_repair_total_mbps(settings.repair_total_mbps());
-  wire.set_rebalance_server_mbps(settings.rebalance_server_mbps());
-  wire.set_rebalance_total_mbps(settings.rebalance_total_mbps());
+  CopyNumericSettings(settings, wire);
   // 0: of a cluster older than the setting.
-  wire.set_rebalance_auto(settings.rebalance_auto() == 0 ? 1 : settings.rebalance_auto());
-  wire.set_scrub_days(settings.scrub_days() == 0 ? kScrubDaysDefault : settings.scrub_days());
-  wire.set_master_groups(settings.master_groups());
+  if (wire.rebalance_auto() == 0) wire.set_rebalance_auto(1);
+  if (wire.scrub_days() == 0) wire.set_scrub_days(kScrubDaysDefault);
   wire.set_compression(static_cast<v1::Compression>(settings.compression()));
   for (const log::Protection& protection : settings.protections()) {
     *wire.add_protections() = ToWire(protection);

@@ -38,6 +38,11 @@ absl::StatusOr<log::Command> CommandOf(const v1::DeletePoolRequest& request);
 absl::StatusOr<log::Command> CommandOf(const v1::PutPoolServerRequest& request);
 absl::StatusOr<log::Command> CommandOf(const v1::RemovePoolServerRequest& request);
 
+template <typename From, typename To>
+void CopyExpectedVersion(const From& from, To& to) {
+  if (from.has_expected_version()) to.set_expected_version(from.expected_version());
+}
+
 // Whether a command adds to the state: refused while the disk is full. Everything else goes on, also
 // the registration of chunk servers, which each of them repeats at its start. Pure.
 bool Grows(const log::Command& command);
@@ -57,6 +62,10 @@ absl::StatusOr<ShardConfig> FromLog(const log::Configuration& config);
 // The group as the machine keeps it: masters by node id. Requires: ValidateGroup said OK.
 GroupMembers MembersOf(const log::Group& group);
 absl::Status ValidateLogGroup(const log::Group& group);
+// Copies those of the numeric settings that `from` has. The messages are settings or updates of them,
+// in either form.
+void CopyNumericSettings(const google::protobuf::Message& from, google::protobuf::Message& to);
+
 v1::MovingShard ToWire(const log::Migration& migration);
 v1::RegisteredServer ToWire(const log::Server& server);
 v1::Settings ToWire(const log::Settings& settings);

@@ -81,26 +81,7 @@ absl::Status ValidateSettings(const v1::shardctl_log::Settings& settings) {
 v1::shardctl_log::Settings MergeSettings(const v1::shardctl_log::Settings& settings,
                                          const v1::shardctl_log::Command::UpdateSettings& update) {
   v1::shardctl_log::Settings merged = settings;
-  if (update.has_default_replicas()) merged.set_default_replicas(update.default_replicas());
-  if (update.has_min_replicas()) merged.set_min_replicas(update.min_replicas());
-  if (update.has_inline_bytes()) merged.set_inline_bytes(update.inline_bytes());
-  if (update.has_heartbeat_interval_ms()) {
-    merged.set_heartbeat_interval_ms(update.heartbeat_interval_ms());
-  }
-  if (update.has_draft_expiry_ms()) merged.set_draft_expiry_ms(update.draft_expiry_ms());
-  if (update.has_grace_ms()) merged.set_grace_ms(update.grace_ms());
-  if (update.has_session_idle_ms()) merged.set_session_idle_ms(update.session_idle_ms());
-  if (update.has_repair_server_mbps()) merged.set_repair_server_mbps(update.repair_server_mbps());
-  if (update.has_repair_total_mbps()) merged.set_repair_total_mbps(update.repair_total_mbps());
-  if (update.has_rebalance_server_mbps()) {
-    merged.set_rebalance_server_mbps(update.rebalance_server_mbps());
-  }
-  if (update.has_rebalance_total_mbps()) {
-    merged.set_rebalance_total_mbps(update.rebalance_total_mbps());
-  }
-  if (update.has_rebalance_auto()) merged.set_rebalance_auto(update.rebalance_auto());
-  if (update.has_scrub_days()) merged.set_scrub_days(update.scrub_days());
-  if (update.has_master_groups()) merged.set_master_groups(update.master_groups());
+  CopyNumericSettings(update, merged);
   if (update.compression() != 0) merged.set_compression(update.compression());
   MergeProtections(update, merged);
   // A cluster older than these settings.
@@ -114,6 +95,11 @@ constexpr uint32_t kImageFormat = 1;
 
 absl::Status Broken(absl::string_view what) {
   return absl::DataLossError(absl::StrCat("shardctl image: ", what));
+}
+
+absl::Status NotRegistered(absl::string_view server_id) {
+  return MakeError(v1::REASON_UNKNOWN_SERVER,
+                   absl::StrCat("no server ", server_id, " is registered"));
 }
 
 // A server's part of a message: its fields are those of v1::RegisteredServer.
@@ -158,6 +144,49 @@ absl::StatusOr<FeatureLevel> ConfigMachine::RequiredLevel(absl::string_view comm
   return LogSchema().RequiredLevel(command);
 }
 
+absl::Status ConfigMachine::ApplyCommand(RaftIndex index, const Command& command) {
+  switch (command.op_case()) {
+    case Command::kJoin:
+      RETURN_IF_ERROR(CheckMayJoin(cluster_.layout(), command.join().group().group_id(),
+                                   FindConfig(current_version())));
+      return configs_.Apply(command.join());
+    case Command::kLeave:
+      return configs_.Apply(command.leave());
+    case Command::kMove:
+      return configs_.Apply(command.move());
+    case Command::kSetWeight:
+      return configs_.Apply(command.set_weight());
+    case Command::kCancel:
+      return configs_.Apply(command.cancel());
+    case Command::kFinishMigrations:
+      return configs_.Apply(command.finish_migrations());
+    case Command::kRegisterServer:
+      return ApplyRegister(command.register_server());
+    case Command::kSetState:
+      return ApplySetState(command.set_state());
+    case Command::kSetLabel:
+      return ApplySetLabel(command.set_label());
+    case Command::kUpdateSettings:
+      return ApplyUpdateSettings(command.update_settings());
+    case Command::kCreatePool:
+      return pools_.Apply(command.create_pool());
+    case Command::kDeletePool:
+      return pools_.Apply(command.delete_pool());
+    case Command::kPutPoolServer:
+      return pools_.Apply(command.put_pool_server());
+    case Command::kRemovePoolServer:
+      return pools_.Apply(command.remove_pool_server());
+    case Command::kPutCluster:
+      return ApplyPutCluster(command.put_cluster());
+    case Command::kClaimKey:
+      ApplyClaim(cluster_, command.claim_key());
+      break;
+    case Command::OP_NOT_SET:
+      CHECK(false) << "a command at index " << index << " that this version does not know";
+  }
+  return absl::OkStatus();
+}
+
 std::string ConfigMachine::Apply(RaftIndex index, absl::string_view bytes) {
   if (index <= applied_) {
     return {};
@@ -165,61 +194,7 @@ std::string ConfigMachine::Apply(RaftIndex index, absl::string_view bytes) {
   Command command;
   CHECK(command.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
       << "unreadable command at index " << index;
-  absl::Status status;
-  switch (command.op_case()) {
-    case Command::kJoin:
-      status = CheckMayJoin(cluster_.layout(), command.join().group().group_id(),
-                            FindConfig(current_version()));
-      if (status.ok()) status = configs_.Apply(command.join());
-      break;
-    case Command::kLeave:
-      status = configs_.Apply(command.leave());
-      break;
-    case Command::kMove:
-      status = configs_.Apply(command.move());
-      break;
-    case Command::kSetWeight:
-      status = configs_.Apply(command.set_weight());
-      break;
-    case Command::kCancel:
-      status = configs_.Apply(command.cancel());
-      break;
-    case Command::kFinishMigrations:
-      status = configs_.Apply(command.finish_migrations());
-      break;
-    case Command::kRegisterServer:
-      status = ApplyRegister(command.register_server());
-      break;
-    case Command::kSetState:
-      status = ApplySetState(command.set_state());
-      break;
-    case Command::kSetLabel:
-      status = ApplySetLabel(command.set_label());
-      break;
-    case Command::kUpdateSettings:
-      status = ApplyUpdateSettings(command.update_settings());
-      break;
-    case Command::kCreatePool:
-      status = pools_.Apply(command.create_pool());
-      break;
-    case Command::kDeletePool:
-      status = pools_.Apply(command.delete_pool());
-      break;
-    case Command::kPutPoolServer:
-      status = pools_.Apply(command.put_pool_server());
-      break;
-    case Command::kRemovePoolServer:
-      status = pools_.Apply(command.remove_pool_server());
-      break;
-    case Command::kPutCluster:
-      status = ApplyPutCluster(command.put_cluster());
-      break;
-    case Command::kClaimKey:
-      ApplyClaim(cluster_, command.claim_key());
-      break;
-    case Command::OP_NOT_SET:
-      CHECK(false) << "a command at index " << index << " that this version does not know";
-  }
+  const absl::Status status = ApplyCommand(index, command);
   applied_ = index;
 
   log::Result result = status.ok() ? log::Result() : FailureOf(status);
@@ -314,10 +289,7 @@ absl::Status ConfigMachine::CheckOwner(const Command::SetState& set) const {
 absl::Status ConfigMachine::ApplySetState(const Command::SetState& set) {
   RETURN_IF_ERROR(ValidateServerState(set.state()));
   const auto known = index_of_.find(set.server_id());
-  if (known == index_of_.end()) {
-    return MakeError(v1::REASON_UNKNOWN_SERVER,
-                     absl::StrCat("no server ", set.server_id(), " is registered"));
-  }
+  if (known == index_of_.end()) return NotRegistered(set.server_id());
   RETURN_IF_ERROR(CheckOwner(set));
   log::Server& server = servers_.at(known->second);
   if (server.state() != set.state()) {
@@ -334,10 +306,7 @@ absl::Status ConfigMachine::ApplySetState(const Command::SetState& set) {
 
 absl::Status ConfigMachine::ApplySetLabel(const Command::SetLabel& set) {
   const log::Server* const known = FindServer(set.server_id());
-  if (known == nullptr) {
-    return MakeError(v1::REASON_UNKNOWN_SERVER,
-                     absl::StrCat("no server ", set.server_id(), " is registered"));
-  }
+  if (known == nullptr) return NotRegistered(set.server_id());
   log::Server server = *known;
   if (set.has_label()) server.set_label(set.label());
   if (set.has_media()) server.set_media(set.media());

@@ -71,6 +71,7 @@ class ConfigMachine final : public StateMachine {
   absl::Status CheckOwner(const Command::SetState& set) const;
 
   // Each changes the state or nothing; OK, or the failure to report.
+  absl::Status ApplyCommand(RaftIndex index, const Command& command);
   absl::Status ApplyRegister(const Command::Register& reg);
   // Adds the server or replaces the one with its index, if there is room.
   absl::Status PutServer(v1::shardctl_log::Server server);

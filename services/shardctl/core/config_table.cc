@@ -12,7 +12,6 @@
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
-#include "common/types/limits.h"
 #include "services/shardctl/core/command.h"
 
 namespace ballast::shardctl {
@@ -29,8 +28,7 @@ absl::Status UnknownGroup(uint32_t group, absl::string_view what) {
 // Once there is a group, nobody's shards are nobody's: this controller never takes a shard from a
 // group without giving it to another.
 bool EveryShardHasAnOwner(const ShardConfig& config) {
-  return std::none_of(config.owners.begin(), config.owners.end(),
-                      [](GroupId owner) { return owner == GroupId(0); });
+  return !std::ranges::contains(config.owners, GroupId(0));
 }
 
 GroupWeights WeightsOf(const ShardConfig& config) {
@@ -43,8 +41,7 @@ GroupWeights WeightsOf(const ShardConfig& config) {
 
 // Adds the group or replaces the one with its number.
 void PutGroup(GroupMembers group, std::vector<GroupMembers>& groups) {
-  const auto place = std::lower_bound(groups.begin(), groups.end(), group.group,
-                                      [](const GroupMembers& a, GroupId b) { return a.group < b; });
+  const auto place = std::ranges::lower_bound(groups, group.group, {}, &GroupMembers::group);
   if (place != groups.end() && place->group == group.group) {
     *place = std::move(group);
   } else {
@@ -135,10 +132,8 @@ void ConfigTable::Add(ShardConfig next, std::vector<ShardId> cancelled) {
       CHECK(migrations_.emplace(ShardId(i), migration).second) << "shard " << i << " is on its way";
     }
   }
-  const std::set<GroupId> emptied = EmptiedGroups();
-  std::erase_if(next.groups,
-                [&](const GroupMembers& member) { return emptied.contains(member.group); });
-  for (const GroupId group : emptied) {
+  for (const GroupId group : EmptiedGroups()) {
+    std::erase_if(next.groups, [&](const GroupMembers& member) { return member.group == group; });
     leaving_.erase(group);
   }
   configs_.push_back(std::move(next));
@@ -159,10 +154,7 @@ absl::Status ConfigTable::Apply(const Command::Join& join) {
     return absl::OkStatus();
   }
   RETURN_IF_ERROR(CheckExpected(join.has_expected_version(), join.expected_version()));
-  ShardConfig next = configs_.empty() ? ShardConfig{.version = ConfigVersion(0),
-                                                    .owners = std::vector<GroupId>(shard_count_),
-                                                    .groups = {},
-                                                    .cancelled = {}}
+  ShardConfig next = configs_.empty() ? ShardConfig{.owners = std::vector<GroupId>(shard_count_)}
                                       : configs_.back();
   if (member == nullptr && next.groups.size() >= kGroupsMax) {
     return InvalidArgument(absl::StrCat("a cluster has at most ", kGroupsMax, " groups"));
@@ -246,9 +238,7 @@ absl::Status ConfigTable::Apply(const Command::SetWeight& set) {
   Command::Join join;
   *join.mutable_group() = ToLog(*member);
   join.mutable_group()->set_weight(set.weight());
-  if (set.has_expected_version()) {
-    join.set_expected_version(set.expected_version());
-  }
+  CopyExpectedVersion(set, join);
   return Apply(join);
 }
 
@@ -464,12 +454,8 @@ AssignmentPlan PlanLevel(const std::vector<GroupId>& owners, const std::vector<G
   std::vector<GroupId> after = owners;
   for (const ShardId shard : ShardsToPlace(holdings, targets)) {
     CHECK(!room.empty());
-    auto best = room.begin();
-    for (auto it = room.begin(); it != room.end(); ++it) {
-      if (Affinity(shard, it->first) > Affinity(shard, best->first)) {
-        best = it;
-      }
-    }
+    const auto best = std::ranges::max_element(
+        room, {}, [&](const auto& entry) { return Affinity(shard, entry.first); });
     after[shard.value()] = best->first;
     if (--best->second == 0) {
       room.erase(best);

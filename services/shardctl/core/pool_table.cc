@@ -2,7 +2,6 @@
 #include "services/shardctl/core/pool_table.h"
 
 #include <algorithm>
-#include <cmath>
 #include <utility>
 #include <vector>
 
@@ -320,13 +319,11 @@ void PoolRings::MakeRoom(const std::string& keep) {
   for (const auto& [name, kept] : rings_) {
     bytes += kept.ring.memory_bytes();
   }
-  for (auto it = rings_.begin(); it != rings_.end() && bytes > bytes_max_;) {
-    const auto current = it++;
-    if (current->first != keep) {
-      bytes -= current->second.ring.memory_bytes();
-      rings_.erase(current);
-    }
-  }
+  std::erase_if(rings_, [&](const auto& entry) {
+    const bool evicts = bytes > bytes_max_ && entry.first != keep;
+    if (evicts) bytes -= entry.second.ring.memory_bytes();
+    return evicts;
+  });
 }
 
 }  // namespace ballast::shardctl

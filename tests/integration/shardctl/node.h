@@ -34,15 +34,18 @@ class Node {
     if (!image.empty()) {
       CHECK_OK(machine_.RestoreImage("controller", image));
     }
-    calls_ =
-        std::make_unique<LogCalls>(*executor_, LogRpcs::Facts{.service = "shardctl",
-                                                              .cluster_id = kCluster,
-                                                              .addresses = std::move(addresses),
-                                                              .node = NodeId(1)});
-    calls_->SetPolls([this](const absl::Status& status) {
+    const auto fail_polls = [this](const absl::Status& status) {
       watches_.FailAll(status);
       pool_watches_.FailAll(status);
-    });
+    };
+    calls_ = std::make_unique<LogCalls>(
+        *executor_,
+        LogRpcs::Facts{.service = "shardctl",
+                       .cluster_id = kCluster,
+                       .addresses = std::move(addresses),
+                       .node = NodeId(1)},
+        LogCalls::Hooks{fail_polls, [] { return std::vector<std::string>(); },
+                        [](const Caller&) { return absl::OkStatus(); }});
     service_ = MakeShardctlService(*calls_, machine_, watches_);
     pools_ = MakePoolService(*calls_, machine_, pool_watches_);
     cluster_ =
