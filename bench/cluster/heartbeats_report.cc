@@ -263,8 +263,8 @@ void RunReport(const HeartbeatsOptions& options) {
   Say(reporter.Talk("offered"));
   Await();
   ChunkHandle some;
-  index.Visit(ChunkHandle(), [&](ChunkHandle handle, const chunkserver::ReplicaFacts&) {
-    some = handle;
+  index.VisitChunks(ChunkHandle(), [&](const chunkserver::ChunkIndex::Chunk& chunk) {
+    some = chunk.handle;
     return false;
   });
   reporter.LoseAChange(some);

@@ -89,9 +89,8 @@ HostedServers::HostedServers(FileSystem& fs, const HostedServersOptions& options
       control_(MakeThreadExecutor("hosted")),
       gate_(std::make_shared<PostGate>(*control_)),
       disk_(std::make_unique<ThreadPool>("disk", options.disk_threads)) {
-  DataServiceOptions data;
-  data.cluster_id = options.cluster_id;
-  data.streams_max = options.streams_max;
+  const DataServiceOptions data{.cluster_id = options.cluster_id,
+                                .streams_max = options.streams_max};
   service_ = std::make_unique<ChunkDataService>(directory_, *disk_, channels_, data);
 }
 
@@ -150,11 +149,10 @@ absl::Status HostedServers::AddServer(const HostedServer& server) {
                                                       identity->cluster_id()));
   }
   ASSIGN_OR_RETURN(FenceTable fences, identity->LoadFences());
-  ChunkStoreOptions options;
-  options.folder = server.folder;
-  options.cluster_id = cluster_id_;
-  options.capacity_bytes = server.capacity_bytes;
-  options.capacity_is_nominal = server.capacity_is_nominal;
+  ChunkStoreOptions options{.folder = server.folder,
+                            .cluster_id = cluster_id_,
+                            .capacity_bytes = server.capacity_bytes,
+                            .capacity_is_nominal = server.capacity_is_nominal};
   auto hosted =
       std::make_unique<Hosted>(*this, std::move(identity), std::move(fences), std::move(options));
   RETURN_IF_ERROR(RecoverChunks(hosted->store, nullptr).status());

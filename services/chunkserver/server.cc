@@ -6,8 +6,6 @@
 #include <utility>
 
 #include "absl/memory/memory.h"
-#include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
@@ -26,7 +24,6 @@
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server/grpc_server.h"
 #include "common/rpc/server/own_address.h"
-#include "common/rpc/trust/process_security.h"
 #include "common/types/error.h"
 #include "services/chunkserver/control/compactor.h"
 #include "services/chunkserver/control/copies/chunk_copier.h"
@@ -60,10 +57,7 @@ std::string FolderOf(const Options& options) {
 }
 
 ShardctlClientOptions ClientOptions(const Options& options, absl::string_view cluster_id) {
-  ShardctlClientOptions out;
-  out.addresses = options.shardctl;
-  out.cluster_id = std::string(cluster_id);
-  return out;
+  return {.addresses = options.shardctl, .cluster_id = std::string(cluster_id)};
 }
 
 // The metrics of one chunk server, labeled with `disk`. They never touch the disk.
@@ -212,39 +206,34 @@ struct Server::State {
             scrubber_->SetPeriod(absl::Hours(24) * days);
           });
     };
-    const PostBlocking post_blocking = [this](Task task) { disk_->Post(std::move(task)); };
     ScrubberOptions scrub;
     scrub.note_file = JoinPath(FolderOf(options), "scrub");
-    scrubber_ =
-        std::make_unique<Scrubber>(std::move(scrub), *pacer_, RealClock(), pacer_gate_, *store_,
-                                   post_blocking, [this] { return traffic_->foreground_factor(); });
+    scrubber_ = std::make_unique<Scrubber>(std::move(scrub), *pacer_, RealClock(), pacer_gate_,
+                                           *store_, post_blocking_,
+                                           [this] { return traffic_->foreground_factor(); });
     pacer_->Post([this] { scrubber_->Start(); });
     compactor_ =
-        std::make_unique<Compactor>(*pacer_, RealClock(), pacer_gate_, *store_, post_blocking,
+        std::make_unique<Compactor>(*pacer_, RealClock(), pacer_gate_, *store_, post_blocking_,
                                     [this] { return traffic_->foreground_factor(); });
     pacer_->Post([this] { compactor_->Start(); });
     traffic_->StartBackOff([this] { return scrubber_->read_bytes(); });
     heartbeater_ = std::make_unique<Heartbeater>(
         std::move(heartbeat), *control_, RealClock(), gate_, *store_, *identity_, std::move(fences),
-        post_blocking, *copier_, *traffic_, *streams_, std::move(callbacks));
+        post_blocking_, *copier_, *traffic_, *streams_, std::move(callbacks));
     control_->Post([this] { heartbeater_->Start(); });
     control_->Post([this] { beats_ = true; });
     ShardctlWatcherOptions watch;
     watch.addresses = options.shardctl;
     watch.cluster_id = identity_->cluster_id();
     ShardctlWatcher::Events events;
-    events.on_configuration = [this](const ShardConfig& config) {
-      heartbeater_->OnConfiguration(config);
-    };
-    events.on_registry = [this](const v1::Registry& registry) {
-      heartbeater_->OnRegistry(registry);
-    };
+    events.on_configuration = std::bind_front(&Heartbeater::OnConfiguration, heartbeater_.get());
+    events.on_registry = std::bind_front(&Heartbeater::OnRegistry, heartbeater_.get());
     watcher_ = std::make_unique<ShardctlWatcher>(*control_, std::move(watch), std::move(events));
   }
 
   void JoinNeighbors() {
     neighbors_->Add(identity_->server_id(),
-                    {store_.get(), [this](Task task) { disk_->Post(std::move(task)); },
+                    {store_.get(), post_blocking_,
                      [this](v1::TrafficClass traffic) { return traffic_->SendGate(traffic); }});
   }
 
@@ -311,8 +300,7 @@ struct Server::State {
       return RealClock().SteadyNow() >= end;
     };
     const absl::StatusOr<RecoveryReport> report =
-        RecoverFromIndex(*store_, &stopping_, is_late, scan_helpers_,
-                         [this](Task task) { disk_->Post(std::move(task)); });
+        RecoverFromIndex(*store_, &stopping_, is_late, scan_helpers_, post_blocking_);
     if (!report.ok() && !stopping_) {
       Fail(report.status());
     }
@@ -389,6 +377,9 @@ struct Server::State {
   StoreDirectory directory_;  // of one
   const size_t scan_helpers_;
   std::unique_ptr<ThreadPool> disk_;
+  const PostBlocking post_blocking_ = [disk = disk_.get()](Task task) {
+    disk->Post(std::move(task));
+  };
   std::unique_ptr<ChunkDataService> service_;
   std::unique_ptr<GrpcServer> port_;
   std::unique_ptr<LocalService> local_service_;
@@ -405,8 +396,7 @@ struct Server::State {
   std::unique_ptr<ShardctlClient> shardctl_;
   v1::RegisterChunkServerRequest registration_;
   std::string unreported_media_;  // on registrar_
-  bool relocating_ =
-      false;  // the heartbeats still have the previous address and zone; on registrar_
+  bool relocating_ = false;  // heartbeats still have the previous address and zone; on registrar_
   std::unique_ptr<Heartbeater> heartbeater_;  // used on control_
   bool beats_ = false;  // on control_; reads arrive before heartbeater_ exists
   std::unique_ptr<ShardctlWatcher> watcher_;
@@ -454,8 +444,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   server->sources_ = std::make_unique<NeighborSources>(server->neighbors_, *server->network_,
                                                        *server->pacer_, server->pacer_gate_);
   server->copier_ = std::make_unique<ChunkCopier>(
-      *server->store_, [disk = server->disk_.get()](Task task) { disk->Post(std::move(task)); },
-      *server->sources_, *server->control_, RealClock(),
+      *server->store_, server->post_blocking_, *server->sources_, *server->control_, RealClock(),
       ChunkCopierOptions{.small_copy_bytes_max = SmallCopyMemoryBytes()});
   server->stripes_ = std::make_unique<StripeFinder>(
       server->identity_->cluster_id(), server->gate_, [raw = server.get()](ShardId shard) {

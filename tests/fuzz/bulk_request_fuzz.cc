@@ -67,8 +67,8 @@ void Serve(absl::string_view input) {
   }
   context.WaitIdle();
   CHECK_EQ(store.Usage().incoming_bytes, 0U);
-  for (const auto& chunk : store.List(ChunkHandle(), SIZE_MAX)) {
-    CHECK_OK(store.Verify(chunk.first).status());
+  for (const auto& chunk : store.ListChunks(ChunkHandle(), SIZE_MAX)) {
+    CHECK_OK(store.Verify(chunk.handle).status());
   }
   for (RecordedCaller responses(caller->output()); !responses.at_end();) {
     v1::BulkFrame frame;

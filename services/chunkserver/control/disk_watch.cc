@@ -61,8 +61,7 @@ class DiskWatch::Looker {
     }
     // A disk may hang for writes only; then this look hangs too.
     if (store_.HasSlowWrite() || !store_.healthy() || probes) {
-      const absl::Status written = store_.TryWriting();
-      seen.look.writable = written.ok();
+      seen.look.writable = store_.TryWriting().ok();
     }
     const SteadyTime now = clock_.SteadyNow();
     const bool audit = !suspended && now >= next_audit_;
@@ -200,20 +199,14 @@ DiskWatch::~DiskWatch() { looker_->stop = true; }
 
 void DiskWatch::Start(absl::Duration interval) {
   interval_ = interval;
-  if (timer_.has_value()) {
-    executor_.Cancel(*timer_);
-    timer_.reset();
-  }
+  CancelTimer(executor_, timer_);
   Tick();
 }
 
 void DiskWatch::Stop() {
   stopped_ = true;
   looker_->stop = true;
-  if (timer_.has_value()) {
-    executor_.Cancel(*timer_);
-    timer_.reset();
-  }
+  CancelTimer(executor_, timer_);
 }
 
 std::string DiskWatch::why() const {
@@ -229,10 +222,7 @@ void DiskWatch::Tick() {
   if (stopped_) {
     return;
   }
-  timer_ = executor_.RunAfter(interval_, [this] {
-    timer_.reset();
-    Tick();
-  });
+  timer_ = executor_.RunAfter(interval_, [this] { Tick(); });
   if (looking_) {
     waited_ += interval_;
     SetHung(waited_, kHungAfter);

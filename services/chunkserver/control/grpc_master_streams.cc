@@ -16,7 +16,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "common/env/clock.h"
 #include "common/env/steady_condition.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/peers/dialing.h"
@@ -40,12 +39,12 @@ constexpr absl::Duration kUnusedChannelLifetime = absl::Seconds(30);
 struct GrpcMasterStreams::Shared {
   std::string cluster_id;
   std::atomic<size_t> server_count = 0;
+  std::atomic<uint64_t> next_call = 1;
   // The search for a leader asks each member ten times a second. With a TLS handshake for each
   // attempt of each server, the members could be too busy to elect one.
   const std::shared_ptr<ChannelPool> channels = std::make_shared<ChannelPool>(
       [](const std::string& address) { return MakeChannel(address, ControlSilenceMax()); });
   absl::Mutex mu;
-  uint64_t next_call ABSL_GUARDED_BY(mu) = 1;
   std::map<uint64_t, std::function<void()>> calls ABSL_GUARDED_BY(mu);  // how to cancel each
   SteadyCondition ended;                                                // one of them has
 };
@@ -132,48 +131,20 @@ class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatRe
   }
 
   void OnWriteDone(bool ok) override {
-    enum { kNothing, kNext, kDone, kRelease } what = kNothing;
-    {
-      absl::MutexLock lock(&mu_);
-      closed_ = closed_ || !ok;
-      if (closed_) {
-        writing_ = false;
-        what = std::exchange(held_, false) ? kRelease : kNothing;
-      } else if (!waiting_.empty()) {
-        what = kNext;
-      } else if (done_sending_) {
-        what = kDone;
-      } else {
-        writing_ = false;
-      }
-    }
-    switch (what) {
-      case kNothing:
-        break;
-      case kNext:
-        WriteNext();
-        break;
-      case kDone:
-        StartWritesDone();
-        break;
-      case kRelease:
-        RemoveHold();
-        break;
-    }
+    absl::ReleasableMutexLock lock(&mu_);
+    closed_ = closed_ || !ok;
+    const bool release = closed_ && std::exchange(held_, false);
+    const bool next = !closed_ && !waiting_.empty();
+    const bool done = !closed_ && !next && done_sending_;
+    writing_ = next || done;
+    lock.Release();
+    if (next) WriteNext();
+    if (done) StartWritesDone();
+    if (release) RemoveHold();
   }
 
-  void OnWritesDoneDone(bool /*ok*/) override {
-    bool release = false;
-    {
-      absl::MutexLock lock(&mu_);
-      closed_ = true;
-      writing_ = false;
-      release = std::exchange(held_, false);
-    }
-    if (release) {
-      RemoveHold();
-    }
-  }
+  // Nothing can be sent afterwards, as after a failed write.
+  void OnWritesDoneDone(bool /*ok*/) override { OnWriteDone(false); }
 
   void OnReadDone(bool ok) override {
     if (ok) {
@@ -264,11 +235,7 @@ GrpcMasterStreams::~GrpcMasterStreams() {
 
 std::unique_ptr<MasterStream> GrpcMasterStreams::Open(const std::string& address, bool alone,
                                                       MasterStreamEvents events) {
-  uint64_t id = 0;
-  {
-    absl::MutexLock lock(&shared_->mu);
-    id = shared_->next_call++;
-  }
+  const uint64_t id = shared_->next_call++;
   const auto dial = [&] { return alone ? MakeChannel(address) : shared_->channels->Get(address); };
   auto call =
       std::make_shared<Call>(dial, shared_->cluster_id, std::move(events), [shared = shared_, id] {

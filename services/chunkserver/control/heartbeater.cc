@@ -80,8 +80,6 @@ Heartbeater::Heartbeater(HeartbeaterOptions options, Executor& executor, Clock& 
             {.on_look = [this] { OnDiskLook(); },
              .on_fatal = [this](const absl::Status& status) { Fail(status); }}) {}
 
-Heartbeater::~Heartbeater() = default;
-
 void Heartbeater::Start() {
   registering_ = true;
   callbacks_.register_server();
@@ -129,7 +127,6 @@ void Heartbeater::OnRegistry(const v1::Registry& registry) {
 
 void Heartbeater::OnConfiguration(const ShardConfig& config) {
   config_ = config;
-  config_version_ = config.version.value();
   SyncSessions();
 }
 
@@ -156,16 +153,12 @@ void Heartbeater::OnAccepted() {
   });
 }
 
-// One session per group, with the addresses of the current configuration. One that owns no shards any
-// more may still serve some that have not moved yet, and must know who lives.
-std::string Heartbeater::LeaderOf(ShardId shard) const {
-  if (shard.value() >= config_.owners.size()) return "";
-  const auto session = sessions_.find(config_.owners[shard.value()]);
-  return session == sessions_.end() ? "" : session->second->leader_address();
-}
-
 std::vector<std::string> Heartbeater::LeadersFor(ShardId shard) const {
-  std::vector<std::string> leaders = {LeaderOf(shard)};
+  std::vector<std::string> leaders = {""};
+  if (shard.value() < config_.owners.size()) {
+    const auto owner = sessions_.find(config_.owners[shard.value()]);
+    if (owner != sessions_.end()) leaders.front() = owner->second->leader_address();
+  }
   for (const auto& [group, session] : sessions_) {
     if (session->leader_address() != leaders.front()) leaders.push_back(session->leader_address());
   }
@@ -173,8 +166,10 @@ std::vector<std::string> Heartbeater::LeadersFor(ShardId shard) const {
   return leaders;
 }
 
+// One session per group, with the addresses of the current configuration. One that owns no shards any
+// more may still serve some that have not moved yet, and must know who lives.
 void Heartbeater::SyncSessions() {
-  if (!registered_ || !disk_.usage().has_value() || stopping_ || config_version_ == 0) {
+  if (!registered_ || !disk_.usage().has_value() || stopping_ || config_.version.value() == 0) {
     return;
   }
   std::map<GroupId, std::vector<ShardId>> shards;
@@ -186,12 +181,10 @@ void Heartbeater::SyncSessions() {
       shards[config_.owners[shard]].push_back(ShardId(static_cast<uint32_t>(shard)));
     }
   }
-  for (auto it = sessions_.begin(); it != sessions_.end();) {
-    const GroupMembers* members = config_.FindGroup(it->first);
-    const bool keep =
-        members != nullptr && shards.count(it->first) != 0 && *members == it->second->members();
-    it = keep ? std::next(it) : sessions_.erase(it);
-  }
+  std::erase_if(sessions_, [&](const auto& session) {
+    const GroupMembers* members = config_.FindGroup(session.first);
+    return members == nullptr || *members != session.second->members();
+  });
   for (const auto& [group, owned] : shards) {
     const auto it = sessions_.find(group);
     if (it != sessions_.end()) {
@@ -266,7 +259,7 @@ v1::Heartbeat Heartbeater::MakeHeartbeat() {
   heartbeat.set_server_id(identity_.server_id());
   heartbeat.set_boot_epoch(identity_.boot_epoch());
   heartbeat.set_incarnation(options_.incarnation);
-  heartbeat.set_config_version(config_version_);
+  heartbeat.set_config_version(config_.version.value());
   heartbeat.set_capacity_bytes(usage.capacity_bytes);
   heartbeat.set_used_bytes(usage.used_bytes);
   heartbeat.set_chunk_bytes(usage.chunk_bytes);
@@ -356,8 +349,7 @@ bool IsFatal(const absl::Status& status) {
 
 GroupSession::GroupSession(World& world, uint64_t source, GroupMembers members,
                            std::vector<ShardId> shards)
-    : alive_(std::make_shared<GroupSession*>(this)),
-      world_(world),
+    : world_(world),
       source_(source),
       members_(std::move(members)),
       shards_(shards.begin(), shards.end()),
@@ -375,12 +367,9 @@ GroupSession::~GroupSession() {
 }
 
 void GroupSession::CancelTimers() {
-  for (std::optional<Executor::TimerId>* timer : {&tick_timer_, &connect_timer_, &news_timer_}) {
-    if (timer->has_value()) {
-      world_.executor.Cancel(**timer);
-      timer->reset();
-    }
-  }
+  CancelTimer(world_.executor, tick_timer_);
+  CancelTimer(world_.executor, connect_timer_);
+  CancelTimer(world_.executor, news_timer_);
 }
 
 void GroupSession::Connect() {
@@ -392,30 +381,20 @@ void GroupSession::Connect() {
   unanswered_.clear();
   answered_sent_ = last_answer_;
   // Events of a stream may still come when this session is gone.
-  const std::weak_ptr<GroupSession*> weak = alive_;
-  MasterStreamEvents events;
-  events.on_reply = [weak, gate = world_.gate, number = stream_number_](v1::HeartbeatReply reply) {
-    gate->Post([weak, number, reply = std::move(reply)] {
-      if (const auto self = weak.lock()) {
-        (*self)->OnReply(number, reply);
-      }
-    });
+  const auto on_executor = [&](auto handle) {
+    return [gate = world_.gate, guarded = life_.Guard(handle)](auto event) {
+      gate->Post(std::bind_front(guarded, std::move(event)));
+    };
   };
-  events.on_end = [weak, gate = world_.gate, number = stream_number_](absl::Status status) {
-    gate->Post([weak, number, status = std::move(status)] {
-      if (const auto self = weak.lock()) {
-        (*self)->OnEnd(number, status);
-      }
-    });
-  };
+  const uint64_t number = stream_number_;
+  MasterStreamEvents events{on_executor(std::bind_front(&GroupSession::OnReply, this, number)),
+                            on_executor(std::bind_front(&GroupSession::OnEnd, this, number))};
   stream_ = world_.streams.Open(route_.current(), members_.masters.size() == 1, std::move(events));
   Tick();
 }
 
 void GroupSession::Tick() {
-  if (tick_timer_.has_value()) {
-    world_.executor.Cancel(*tick_timer_);
-  }
+  CancelTimer(world_.executor, tick_timer_);
   const absl::Duration interval = world_.interval();
   const absl::Duration silence_max = std::max(interval * kSilentIntervalsMax, kSilenceMin);
   if (world_.clock.SteadyNow() - last_answer_ > silence_max) {
@@ -423,10 +402,7 @@ void GroupSession::Tick() {
     return;
   }
   Report(/*is_heartbeat=*/true);
-  tick_timer_ = world_.executor.RunAfter(interval, [this] {
-    tick_timer_.reset();
-    Tick();
-  });
+  tick_timer_ = world_.executor.RunAfter(interval, [this] { Tick(); });
 }
 
 void GroupSession::OnIntervalChanged() {
@@ -556,10 +532,7 @@ void GroupSession::Reconnect(const absl::Status& why) {
   stream_.reset();
   results_.clear();  // they belong to a stream that is gone; what is still wanted is ordered again
   world_.on_stream_ended(source_);
-  if (tick_timer_.has_value()) {
-    world_.executor.Cancel(*tick_timer_);
-    tick_timer_.reset();
-  }
+  CancelTimer(world_.executor, tick_timer_);
   if (route_.OnFailure(why)) {
     Connect();
     return;
@@ -570,20 +543,15 @@ void GroupSession::Reconnect(const absl::Status& why) {
       now - *leader_lost_ < kElectionPeriod) {
     pause = std::min(pause, kElectionPause);
   }
-  connect_timer_ = world_.executor.RunAfter(pause, [this] {
-    connect_timer_.reset();
-    Connect();
-  });
+  connect_timer_ = world_.executor.RunAfter(pause, [this] { Connect(); });
 }
 
 void GroupSession::SetShards(const std::vector<ShardId>& shards) {
   std::set<ShardId> wanted(shards.begin(), shards.end());
   std::vector<ShardId> added;
   std::vector<ShardId> removed;
-  std::set_difference(wanted.begin(), wanted.end(), shards_.begin(), shards_.end(),
-                      std::back_inserter(added));
-  std::set_difference(shards_.begin(), shards_.end(), wanted.begin(), wanted.end(),
-                      std::back_inserter(removed));
+  std::ranges::set_difference(wanted, shards_, std::back_inserter(added));
+  std::ranges::set_difference(shards_, wanted, std::back_inserter(removed));
   world_.store.StopReports(reporter_, removed);  // also what an earlier stream told
   if (lists_started_) {
     world_.store.StartReports(reporter_, added);

@@ -129,7 +129,6 @@ class GroupSession {
   void OnEnd(uint64_t stream_number, const absl::Status& status);
   void Reconnect(const absl::Status& why);
 
-  const std::shared_ptr<GroupSession*> alive_;  // on the executor: lives as long as this
   World& world_;
   const uint64_t source_;
   const GroupMembers members_;
@@ -158,6 +157,7 @@ class GroupSession {
   SteadyTime next_news_;  // few changes alone are not reported before
   std::optional<Executor::TimerId> connect_timer_;
   bool stopping_ = false;
+  Lifetime life_;
 };
 
 struct HeartbeaterOptions {
@@ -192,7 +192,6 @@ class Heartbeater {
               std::shared_ptr<PostGate> gate, ChunkStore& store, ServerIdentity& identity,
               FenceTable fences, PostBlocking post_blocking, ChunkCopier& copier,
               TrafficControl& traffic, MasterStreams& streams, Callbacks callbacks);
-  ~Heartbeater();
 
   // Begins: registers, and heartbeats once a configuration is known.
   void Start();
@@ -206,9 +205,8 @@ class Heartbeater {
   // Tells all masters that this server stops. Sends nothing afterwards.
   void SayStopping();
 
-  // The address of the master that probably leads the shard's group; empty if none is known.
-  std::string LeaderOf(ShardId shard) const;
-  // That one and then those of the other groups, one of which serves the shard until it has migrated.
+  // The addresses of the masters that probably lead: first that of the shard's group, then those of
+  // the other groups, one of which serves the shard until it has migrated.
   std::vector<std::string> LeadersFor(ShardId shard) const;
   // What heartbeats report. Sets `why` if the disk is degraded or failed.
   v1::ServerHealth Health(std::string* why) const;
@@ -221,7 +219,6 @@ class Heartbeater {
   void OnDiskLook();
   // Whether much more space is available than a master may believe, so that writers wait in vain.
   bool HasRegainedSpace();
-  // As it is now, and why, for people.
   void SyncSessions();
   // A master has answered, which it does only to whom it knows as this server.
   void OnAccepted();
@@ -246,7 +243,6 @@ class Heartbeater {
   uint64_t least_reported_bytes_ =
       UINT64_MAX;       // available, since all sessions last reported at once
   ShardConfig config_;  // version 0: none yet
-  uint64_t config_version_ = 0;
   // Who has this server's id, and cannot be this process, is registered with this boot epoch.
   std::optional<uint64_t> copy_epoch_;
   uint64_t next_source_ = 1;

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <functional>
-#include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
@@ -34,6 +34,11 @@ class PostGate {
   absl::Mutex mu_;
   Executor* executor_ ABSL_GUARDED_BY(mu_);
 };
+
+// Cancels the timer if it is set, and clears it.
+inline void CancelTimer(Executor& executor, std::optional<Executor::TimerId>& timer) {
+  if (timer.has_value()) executor.Cancel(*std::exchange(timer, std::nullopt));
+}
 
 // Runs a task where it may block: the disk pool, or a simulated one.
 using PostBlocking = std::function<void(Task)>;

@@ -2,7 +2,6 @@
 #include "services/chunkserver/control/scrubber.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -37,8 +36,8 @@ ScrubPlan MakePlan(ChunkStore& store, const ScrubNote& at_start, uint32_t now_s,
   ScrubPlanner planner(at_start, now_s, period);
   ChunkHandle after(0);
   while (true) {
-    const std::vector<ChunkStore::Verification> page = store.ListVerifications(after, kPageChunks);
-    for (const ChunkStore::Verification& chunk : page) {
+    const std::vector<ChunkIndex::Chunk> page = store.ListChunks(after, kPageChunks);
+    for (const ChunkIndex::Chunk& chunk : page) {
       // What was written since the start is as young as what was verified then.
       const ScrubCandidate candidate{
           .handle = chunk.handle,
@@ -146,10 +145,9 @@ void Scrubber::OnPlan(ScrubPlan plan) {
 void Scrubber::LogProgress() {
   const SteadyTime now = clock_.SteadyNow();
   const absl::Duration interval = plan_.behind ? kLogIntervalBehind : kLogInterval;
-  if (plan_.chunks == 0 || (has_logged_ && now - logged_ < interval)) {
+  if (plan_.chunks == 0 || (logged_.has_value() && now - *logged_ < interval)) {
     return;
   }
-  has_logged_ = true;
   logged_ = now;
   const uint32_t oldest_hours = (plan_.note.clock_s - plan_.oldest_s) / 3600;
   LogInfo(plan_.behind ? "scrubber.behind" : "scrubber.progress",
@@ -213,7 +211,6 @@ void Scrubber::Read() {
       });
     });
   });
-  verification_ = nullptr;
 }
 
 void Scrubber::AfterPause(absl::Duration busy, Task next) {

@@ -100,8 +100,7 @@ class Scrubber {
   uint64_t left_bytes_ = 0;                          // of the chunk at hand
   std::shared_ptr<ChunkVerification> verification_;  // of the chunk at hand; used by one task
   bool failed_ = false;                              // a chunk of this batch could not be read
-  SteadyTime logged_;
-  bool has_logged_ = false;
+  std::optional<SteadyTime> logged_;
   uint64_t verified_ = 0;
   uint64_t errors_ = 0;
   std::optional<Executor::TimerId> plan_timer_;

@@ -53,11 +53,7 @@ BandwidthLimiter::Ticket BandwidthLimiter::Ask(uint64_t bytes) {
 }
 
 void BandwidthLimiter::Cancel(Ticket ticket) {
-  const auto it = std::find_if(waiting_.begin(), waiting_.end(),
-                               [&](const Waiting& w) { return w.ticket == ticket; });
-  if (it != waiting_.end()) {
-    waiting_.erase(it);
-  }
+  std::erase_if(waiting_, [&](const Waiting& one) { return one.ticket == ticket; });
 }
 
 std::vector<BandwidthLimiter::Ticket> BandwidthLimiter::Release(SteadyTime now) {

@@ -179,10 +179,6 @@ std::vector<ChunkHandle> ChunkIndex::OtherNames(ChunkHandle handle) const {
   return names;
 }
 
-bool ChunkIndex::Insert(ChunkHandle handle, const ReplicaFacts& facts) {
-  return Insert(handle, facts, ChunkPlace());
-}
-
 bool ChunkIndex::Insert(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlace place) {
   const uint64_t value = handle.value();
   auto page = PageOf(pages_, value);
@@ -317,19 +313,6 @@ void ChunkIndex::VisitShard(ShardId shard, uint64_t from,
   });
 }
 
-void ChunkIndex::Visit(ChunkHandle after,
-                       absl::FunctionRef<bool(ChunkHandle, const ReplicaFacts&)> visit) const {
-  VisitChunks(after, [&](const Chunk& chunk) { return visit(chunk.handle, chunk.facts); });
-}
-
-void ChunkIndex::VisitVerifications(
-    ChunkHandle after,
-    absl::FunctionRef<bool(ChunkHandle, const ReplicaFacts&, uint32_t)> visit) const {
-  VisitChunks(after, [&](const Chunk& chunk) {
-    return visit(chunk.handle, chunk.facts, chunk.verified_s);
-  });
-}
-
 namespace {
 
 constexpr absl::string_view kMagic = "BLSTCHNK";
@@ -357,7 +340,7 @@ absl::Status Damaged(absl::string_view text) {
 }
 
 bool AllZero(absl::string_view bytes) {
-  return std::all_of(bytes.begin(), bytes.end(), [](char c) { return c == 0; });
+  return std::ranges::all_of(bytes, [](char c) { return c == 0; });
 }
 
 }  // namespace

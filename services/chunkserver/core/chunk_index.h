@@ -53,10 +53,8 @@ struct ChunkPlace {
 class ChunkIndex {
  public:
   // Adds a chunk; false if it is there already, which is then unchanged.
-  // Requires length_bytes <= kChunkBytesMax.
-  bool Insert(ChunkHandle handle, const ReplicaFacts& facts);
-  // The same with a place. A packed chunk is within the limits of core/container_format.h.
-  bool Insert(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlace place);
+  // Requires length_bytes <= kChunkBytesMax, and of a packed chunk the limits of core/container_format.h.
+  bool Insert(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlace place = {});
   // Replaces the facts and the place, and keeps the time. A link that is packed ceases to be one. Requires that the chunk is there.
   void Move(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlace place);
   // Not packed() if there is no such chunk.
@@ -85,22 +83,13 @@ class ChunkIndex {
   void VisitShard(ShardId shard, uint64_t from,
                   absl::FunctionRef<bool(ChunkHandle, const ReplicaFacts&)> visit) const;
 
-  // The same for all chunks with handles above `after`.
-  void Visit(ChunkHandle after,
-             absl::FunctionRef<bool(ChunkHandle, const ReplicaFacts&)> visit) const;
-
-  // As Visit, with the time of SetVerified or SetTime; 0 if there was none.
-  void VisitVerifications(
-      ChunkHandle after,
-      absl::FunctionRef<bool(ChunkHandle, const ReplicaFacts&, uint32_t verified_s)> visit) const;
-
   struct Chunk {
     ChunkHandle handle;
     ReplicaFacts facts;
     ChunkPlace place;
-    uint32_t verified_s = 0;
+    uint32_t verified_s = 0;  // the time of SetVerified or SetTime; 0 if there was none
   };
-  // As Visit, with all that is known.
+  // The same for all chunks with handles above `after`.
   void VisitChunks(ChunkHandle after, absl::FunctionRef<bool(const Chunk&)> visit) const;
 
   uint64_t size() const { return size_; }

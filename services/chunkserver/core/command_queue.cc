@@ -45,9 +45,7 @@ absl::Status ValidateSources(
     if (!IsUuid(source.server_id())) {
       return InvalidArgument("a source's server id must be a UUID");
     }
-    if (const absl::Status valid = ValidateAddress(source.address()); !valid.ok()) {
-      return valid;
-    }
+    RETURN_IF_ERROR(ValidateAddress(source.address()));
   }
   return absl::OkStatus();
 }
@@ -155,8 +153,8 @@ v1::CommandResult MakeCommandResult(const v1::Command& command, const absl::Stat
   std::string text(status.message().substr(0, kResultTextBytesMax));
   // The text may be another server's, and a string that is no UTF-8 would spoil the whole
   // heartbeat.
-  std::replace_if(
-      text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+  std::ranges::replace_if(
+      text, [](char c) { return c < ' ' || c > '~'; }, '?');
   result.set_text(std::move(text));
   result.set_bytes(bytes);
   return result;
@@ -166,10 +164,7 @@ CommandQueue::CommandQueue(const CommandLimits& limits, FenceTable durable)
     : limits_(limits),
       fences_(std::move(durable)),
       durable_version_(fences_.version()),
-      late_deletes_(limits.wanted_max),
-      copies_{.running = 0, .most = limits.copies_max},
-      verifies_{.running = 0, .most = limits.verifies_max},
-      others_{.running = 0, .most = limits.others_max} {}
+      late_deletes_(limits.wanted_max) {}
 
 CommandQueue::Slots& CommandQueue::SlotsFor(const Entry& entry) {
   const v1::Command& command = entry.queued.command;
@@ -186,11 +181,6 @@ void CommandQueue::ForgetDeletes(uint64_t source) {
     return !entry.running && entry.queued.source == source &&
            entry.queued.command.has_delete_replica();
   });
-}
-
-std::optional<v1::CommandResult> CommandQueue::Offer(uint64_t source, const v1::Command& command,
-                                                     SteadyTime ordered_after) {
-  return Offer(source, command, ordered_after, /*is_packed=*/false);
 }
 
 std::optional<v1::CommandResult> CommandQueue::Offer(uint64_t source, const v1::Command& command,
@@ -234,8 +224,6 @@ std::optional<v1::CommandResult> CommandQueue::Offer(uint64_t source, const v1::
   queue_.push_back(Entry{
       .queued = QueuedCommand{.source = source, .command = command, .ordered_after = ordered_after},
       .fence_version = fences_.version(),
-      .running = false,
-      .cancelled = false,
       .is_packed = is_packed,
       .memory_bytes = limits_.small_copies_max > 0 ? SmallCopyBytes(command.replicate()) : 0});
   return std::nullopt;
@@ -282,7 +270,7 @@ std::optional<CommandQueue::Next> CommandQueue::TakeNext() {
 }
 
 void CommandQueue::Finish(const QueuedCommand& done) {
-  const auto it = std::find_if(queue_.begin(), queue_.end(), [&](const Entry& entry) {
+  const auto it = std::ranges::find_if(queue_, [&](const Entry& entry) {
     return entry.running && Same(entry.queued.command, done.command);
   });
   CHECK(it != queue_.end()) << done.command.handle();

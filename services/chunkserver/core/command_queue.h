@@ -69,7 +69,7 @@ struct QueuedCommand {
   uint64_t source = 0;
   v1::Command command;
   SteadyTime ordered_after =
-      SteadyTime();  // its master gave it after this moment; how much later is not known
+      {};  // its master gave it after this moment; how much later is not known
 };
 
 struct CommandLimits {
@@ -103,11 +103,9 @@ class CommandQueue {
 
   // Takes a command in. A result: it was refused (STALE_FENCE, OVERLOADED, INVALID_ARGUMENT, and
   // ABORTED for a late Delete) and that is to be sent back. None: it is queued, or was already.
+  // `is_packed`: its chunk is known to be in a container.
   std::optional<v1::CommandResult> Offer(uint64_t source, const v1::Command& command,
-                                         SteadyTime ordered_after = SteadyTime());
-  // The same for a chunk that may be known to be in a container.
-  std::optional<v1::CommandResult> Offer(uint64_t source, const v1::Command& command,
-                                         SteadyTime ordered_after, bool is_packed);
+                                         SteadyTime ordered_after = {}, bool is_packed = false);
 
   // The stream has ended on which `source` gave commands: its Deletes that have not begun are
   // forgotten, without a result. A master that still wants them gives them again; one that has lost
@@ -162,9 +160,9 @@ class CommandQueue {
     uint64_t memory_bytes = 0;
   };
   Slots& SlotsFor(const Entry& entry);
-  Slots copies_;
-  Slots verifies_;
-  Slots others_;
+  Slots copies_{.most = limits_.copies_max};
+  Slots verifies_{.most = limits_.verifies_max};
+  Slots others_{.most = limits_.others_max};
   Slots small_repairs_{.most = limits_.small_copies_max};
   Slots small_copies_{.most = limits_.small_copies_max};
   Slots packed_verifies_{.most = limits_.packed_verifies_max};

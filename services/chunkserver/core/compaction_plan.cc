@@ -167,11 +167,7 @@ uint64_t CompactingBytes(absl::Span<const ContainerUsage> containers,
   if (!limits.short_of_space && !limits.crowded) return 0;
   CompactionLimits when_idle = limits;
   when_idle.idle = true;
-  uint64_t bytes = 0;
-  for (const ContainerUsage& container : WorthCompacting(containers, when_idle)) {
-    bytes += GarbageBytes(container);
-  }
-  return bytes;
+  return SumGarbageBytes(WorthCompacting(containers, when_idle));
 }
 
 std::set<uint32_t> ShrinkingContainers(absl::Span<const ContainerUsage> before,

@@ -23,16 +23,13 @@ constexpr uint32_t kContainerVersion = 1;
 constexpr uint32_t kLargeContainerVersion = 2;
 constexpr size_t kContainerCrcAt = 56;
 
+using little_endian::Append;
 using little_endian::Get;
-
-template <typename T>
-void AppendInteger(std::string& out, T value) {
-  for (size_t i = 0; i < sizeof(T); ++i) out.push_back(static_cast<char>(value >> (8 * i)));
-}
+using little_endian::Put;
 
 std::string IdBytes(const ContainerKey& key) {
   std::string out;
-  AppendInteger(out, key.id);
+  Append(out, key.id);
   return out;
 }
 
@@ -41,10 +38,10 @@ uint32_t KeyedCrc(const ContainerKey& key, absl::string_view bytes) {
 }
 
 void AppendEntry(std::string& out, const ContainerRecord& record) {
-  AppendInteger(out, record.handle.value());
-  AppendInteger(out, record.offset_bytes);
-  AppendInteger(out, record.length_bytes);
-  AppendInteger(out, record.crc32c.value);
+  Append(out, record.handle.value());
+  Append(out, record.offset_bytes);
+  Append(out, record.length_bytes);
+  Append(out, record.crc32c.value);
 }
 
 ContainerRecord EntryAt(absl::string_view in, size_t at) {
@@ -65,20 +62,10 @@ uint64_t MarkRangeOf(uint64_t length_bytes) {
   return IsLargeRecord(length_bytes) ? kBlockBytes : kRecordBytesMin;
 }
 
-std::string EncodePrefix(const ContainerKey& key, uint32_t version) {
-  std::string out(kContainerMagic);
-  AppendInteger(out, version);
-  absl::StrAppend(&out, key.cluster_id, IdBytes(key));
-  CHECK_EQ(out.size(), kContainerCrcAt);
-  AppendInteger(out, ComputeCrc32c(out).value);
-  out.resize(kContainerPrefixBytes);
-  return out;
-}
-
 std::string EncodeRecordHeader(const ContainerKey& key, const ContainerRecord& record) {
   std::string out = IdBytes(key);
   AppendEntry(out, record);
-  AppendInteger(out, KeyedCrc(key, absl::string_view(out).substr(sizeof(key.id))));
+  Append(out, KeyedCrc(key, absl::string_view(out).substr(sizeof(key.id))));
   return out;
 }
 
@@ -114,12 +101,14 @@ bool IsInRange(const ContainerRecord& record) {
              (IsLargeRecord(record.length_bytes) ? kLargeContainerBytesMax : kContainerBytesMax);
 }
 
-std::string EncodeContainerPrefix(const ContainerKey& key) {
-  return EncodePrefix(key, kContainerVersion);
-}
-
-std::string EncodeLargeContainerPrefix(const ContainerKey& key) {
-  return EncodePrefix(key, kLargeContainerVersion);
+std::string EncodeContainerPrefix(const ContainerKey& key, bool large) {
+  std::string out(kContainerMagic);
+  Append(out, large ? kLargeContainerVersion : kContainerVersion);
+  absl::StrAppend(&out, key.cluster_id, IdBytes(key));
+  CHECK_EQ(out.size(), kContainerCrcAt);
+  Append(out, ComputeCrc32c(out).value);
+  out.resize(kContainerPrefixBytes);
+  return out;
 }
 
 ContainerHeader CheckContainerHeader(const ContainerKey& key, absl::string_view prefix) {
@@ -144,7 +133,7 @@ std::string EncodeRecordHead(const ContainerKey& key, const ContainerRecord& rec
   std::string out = EncodeRecordHeader(key, record);
   if (IsLargeRecord(record.length_bytes)) {
     CHECK_EQ(blocks.size(), BlockCount(record.length_bytes));
-    for (const Crc32c block : blocks) AppendInteger(out, block.value);
+    for (const Crc32c block : blocks) Append(out, block.value);
   }
   return out;
 }
@@ -209,7 +198,7 @@ std::string EncodeMark(const ContainerKey& key, const ContainerRecord& record) {
   AppendEntry(entry, record);
   std::string mark;
   // Two bits are set, so that no single flipped bit turns zeros into a mark.
-  AppendInteger(mark, KeyedCrc(key, entry) | 0x80000001U);
+  Append(mark, KeyedCrc(key, entry) | 0x80000001U);
   return mark;
 }
 
@@ -225,8 +214,8 @@ std::string EncodeContainerIndex(const ContainerKey& key,
   std::string out;
   for (const ContainerRecord& record : records) AppendEntry(out, record);
   absl::StrAppend(&out, kIndexMagic);
-  AppendInteger(out, static_cast<uint32_t>(records.size()));
-  AppendInteger(out, KeyedCrc(key, out));
+  Append(out, static_cast<uint32_t>(records.size()));
+  Append(out, KeyedCrc(key, out));
   return out;
 }
 
@@ -258,13 +247,7 @@ std::optional<std::vector<ContainerRecord>> DecodeContainerIndex(const Container
   return records;
 }
 
-ContainerScan ScanContainer(const ContainerKey& key, absl::string_view file) {
-  return ScanContainerTail(key, absl::ClippedSubstr(file, kContainerPrefixBytes),
-                           kContainerPrefixBytes);
-}
-
-ContainerScan ScanContainerTail(const ContainerKey& key, absl::string_view tail,
-                                uint64_t begin_bytes) {
+ContainerScan ScanContainer(const ContainerKey& key, absl::string_view tail, uint64_t begin_bytes) {
   const std::string marker = IdBytes(key);
   ContainerScan scan;
   uint64_t synced_bytes = 0;
@@ -310,8 +293,6 @@ constexpr size_t kLabelParityAt = 30;
 constexpr size_t kLabelChecksumsAt = 32;
 constexpr size_t kLabelCrcAt = kLabelRecordBytes - 4;
 static_assert(kLabelChecksumsAt + size_t{4} * kFragmentsMax <= kLabelCrcAt);
-
-using little_endian::Put;
 
 }  // namespace
 
@@ -423,7 +404,6 @@ struct FieldsOfEntry {
 };
 
 std::optional<IndexEntry> DecodeEntry(absl::string_view in) {
-  using little_endian::Get;
   const auto kind = Get<uint32_t>(in, 0) & 0xff;
   const auto number = Get<uint32_t>(in, 0) >> 8;
   const auto id = Get<uint64_t>(in, 4);
@@ -476,17 +456,16 @@ std::string EncodeIndexFileHeader(absl::string_view cluster_id, uint64_t snapsho
   std::string out = absl::StrCat(kIndexFileMagic, "....", cluster_id);
   CHECK_EQ(out.size(), kSnapshotBytesAt);
   out.resize(kIndexFileHeaderBytes);
-  little_endian::Put(out, kIndexFileMagic.size(), kIndexFileVersion);
-  little_endian::Put(out, kSnapshotBytesAt, snapshot_bytes);
-  little_endian::Put(out, kIndexFileCrcAt,
-                     ComputeCrc32c(absl::string_view(out).substr(0, kIndexFileCrcAt)).value);
+  Put(out, kIndexFileMagic.size(), kIndexFileVersion);
+  Put(out, kSnapshotBytesAt, snapshot_bytes);
+  Put(out, kIndexFileCrcAt, ComputeCrc32c(absl::string_view(out).substr(0, kIndexFileCrcAt)).value);
   return out;
 }
 
 absl::StatusOr<uint64_t> DecodeIndexFileHeader(absl::string_view cluster_id,
                                                absl::string_view header) {
   if (header.size() == kIndexFileHeaderBytes) {
-    const auto snapshot_bytes = little_endian::Get<uint64_t>(header, kSnapshotBytesAt);
+    const auto snapshot_bytes = Get<uint64_t>(header, kSnapshotBytesAt);
     if (header == EncodeIndexFileHeader(cluster_id, snapshot_bytes)) return snapshot_bytes;
   }
   return absl::DataLossError(
@@ -494,7 +473,6 @@ absl::StatusOr<uint64_t> DecodeIndexFileHeader(absl::string_view cluster_id,
 }
 
 std::string EncodeIndexFrame(uint64_t offset_bytes, absl::Span<const IndexEntry> entries) {
-  using little_endian::Put;
   CHECK(!entries.empty() && entries.size() <= kFrameEntriesMax);
   std::string out(kFrameHeaderBytes + entries.size() * kFrameEntryBytes, '\0');
   Put(out, 4, static_cast<uint32_t>(entries.size()));
@@ -515,7 +493,6 @@ std::string EncodeIndexFrame(uint64_t offset_bytes, absl::Span<const IndexEntry>
 
 std::optional<std::vector<IndexEntry>> DecodeIndexFrame(uint64_t offset_bytes,
                                                         absl::string_view bytes) {
-  using little_endian::Get;
   if (bytes.size() < kFrameHeaderBytes || Get<uint64_t>(bytes, 8) != offset_bytes) {
     return std::nullopt;
   }

@@ -80,8 +80,7 @@ uint64_t NextRecordOffset(uint64_t end_bytes, uint64_t length_bytes);
 bool IsInRange(const ContainerRecord& record);
 
 // The first kContainerPrefixBytes of a new container.
-std::string EncodeContainerPrefix(const ContainerKey& key);
-std::string EncodeLargeContainerPrefix(const ContainerKey& key);
+std::string EncodeContainerPrefix(const ContainerKey& key, bool large = false);
 
 enum class ContainerHeader {
   kIntact,
@@ -130,11 +129,9 @@ struct ContainerScan {
   std::vector<ScannedRecord> records;  // including deleted ones, without torn ones
   uint64_t unidentified_bytes = 0;     // synced, but in no record with an intact header
 };
-// Finds the records of a whole file without its index, also those behind damage.
-ContainerScan ScanContainer(const ContainerKey& key, absl::string_view file);
-// The same for the part of a file from `begin_bytes` on, where a record or commit record has ended.
-ContainerScan ScanContainerTail(const ContainerKey& key, absl::string_view tail,
-                                uint64_t begin_bytes);
+// Finds the records of a file without its index, also those behind damage. `tail` is the file from
+// `begin_bytes` on, where the prefix, a record or a commit record has ended.
+ContainerScan ScanContainer(const ContainerKey& key, absl::string_view tail, uint64_t begin_bytes);
 
 // The records of a label file (services/chunkserver/FORMATS.md). Pure.
 

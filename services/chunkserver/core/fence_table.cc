@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/core/fence_table.h"
 
-#include <utility>
-
 #include "absl/strings/str_cat.h"
 #include "common/base/crc.h"
 #include "common/types/limits.h"
+#include "services/chunkserver/core/little_endian.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -13,20 +12,8 @@ namespace {
 constexpr absl::string_view kMagic = "BLSTFNC1";
 constexpr size_t kEntryBytes = 4 + 8 + 8;
 
-void Append(std::string& out, uint64_t value, int bytes) {
-  for (int i = 0; i < bytes; ++i) {
-    out.push_back(static_cast<char>(value >> (8 * i)));
-  }
-}
-
-uint64_t Take(absl::string_view& in, int bytes) {
-  uint64_t value = 0;
-  for (int i = 0; i < bytes; ++i) {
-    value |= uint64_t{static_cast<unsigned char>(in[static_cast<size_t>(i)])} << (8 * i);
-  }
-  in.remove_prefix(static_cast<size_t>(bytes));
-  return value;
-}
+using little_endian::Append;
+using little_endian::Take;
 
 }  // namespace
 
@@ -49,13 +36,13 @@ FencePair FenceTable::Highest(ShardId shard) const {
 
 std::string FenceTable::Encode() const {
   std::string out(kMagic);
-  Append(out, highest_.size(), 4);
+  Append<uint32_t>(out, highest_.size());
   for (const auto& [shard, pair] : highest_) {
-    Append(out, shard.value(), 4);
-    Append(out, pair.config_version.value(), 8);
-    Append(out, pair.term.value(), 8);
+    Append<uint32_t>(out, shard.value());
+    Append<uint64_t>(out, pair.config_version.value());
+    Append<uint64_t>(out, pair.term.value());
   }
-  Append(out, ComputeCrc32c(out).value, 4);
+  Append<uint32_t>(out, ComputeCrc32c(out).value);
   return out;
 }
 
@@ -66,20 +53,20 @@ absl::StatusOr<FenceTable> FenceTable::Decode(absl::string_view bytes) {
   if (bytes.size() < kMagic.size() + 8 || bytes.substr(0, kMagic.size()) != kMagic) {
     return damaged("invalid magic bytes");
   }
-  absl::string_view tail = bytes.substr(bytes.size() - 4);
-  if (Take(tail, 4) != ComputeCrc32c(bytes.substr(0, bytes.size() - 4)).value) {
+  const size_t crc_at = bytes.size() - 4;
+  if (little_endian::Get<uint32_t>(bytes, crc_at) != ComputeCrc32c(bytes.substr(0, crc_at)).value) {
     return damaged("checksum mismatch");
   }
-  absl::string_view in = bytes.substr(kMagic.size(), bytes.size() - kMagic.size() - 4);
-  const uint64_t count = Take(in, 4);
+  absl::string_view in = bytes.substr(kMagic.size(), crc_at - kMagic.size());
+  const uint64_t count = Take<uint32_t>(in);
   if (count > kShardsMax || in.size() != count * kEntryBytes) {
     return damaged("the length does not match the entry count");
   }
   FenceTable table;
   for (uint64_t i = 0; i < count; ++i) {
-    const ShardId shard(static_cast<uint32_t>(Take(in, 4)));
-    const ConfigVersion config(Take(in, 8));
-    const RaftTerm term(Take(in, 8));
+    const ShardId shard(Take<uint32_t>(in));
+    const ConfigVersion config(Take<uint64_t>(in));
+    const RaftTerm term(Take<uint64_t>(in));
     if (shard.value() >= kShardsMax ||
         !table.highest_.emplace(shard, FencePair{config, term}).second) {
       return damaged("a shard is out of range or listed twice");

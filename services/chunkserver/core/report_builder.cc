@@ -18,6 +18,12 @@ void FillReplica(ChunkHandle handle, const ReplicaFacts& facts, v1::ReplicaRepor
   out->set_corrupt(facts.state == ReplicaState::kCorrupt);
 }
 
+void FillDigest(ShardId shard, const ToldLists& told, v1::ShardReport* out) {
+  out->set_shard(shard.value());
+  out->set_digest(told.digest);
+  out->set_replica_count(told.count);
+}
+
 // What one replica adds to its shard's digest.
 uint64_t HashOf(ChunkHandle handle, const ReplicaFacts& facts) {
   return ReplicaHash(handle,
@@ -74,7 +80,7 @@ void ReportBuilder::Stop(ShardId id) {
 }
 
 void ReportBuilder::List(ShardId id) {
-  Shard& shard = shards_.try_emplace(id).first->second;
+  Shard& shard = shards_[id];
   Leave(shard);
   shard = Shard();
   Enter(id, shard);
@@ -204,9 +210,7 @@ void ReportBuilder::Build(size_t replicas_max, size_t reports_max, bool with_hea
     } else {
       replicas_left -= Changes(shard, replicas_left, report);
     }
-    report->set_shard(id.value());
-    report->set_digest(shard.told.digest);
-    report->set_replica_count(shard.told.count);
+    FillDigest(id, shard.told, report);
     Enter(id, shard);
   }
   AddDigests(room(), reported, out);
@@ -227,10 +231,7 @@ void ReportBuilder::AddDigests(size_t reports_max, const std::set<ShardId>& repo
     if (!it->second.Settled() || reported.count(it->first) != 0) {
       continue;
     }
-    v1::ShardReport* const report = out->Add();
-    report->set_shard(it->first.value());
-    report->set_digest(it->second.told.digest);
-    report->set_replica_count(it->second.told.count);
+    FillDigest(it->first, it->second.told, out->Add());
     --reports_max;
   }
 }
@@ -253,9 +254,7 @@ void ReportBuilder::AddHeat(size_t replicas_max, size_t reports_max, ReportList*
       }
       --reports_max;
       report = out->Add();
-      report->set_shard(handle.shard().value());
-      report->set_digest(shard->second.told.digest);
-      report->set_replica_count(shard->second.told.count);
+      FillDigest(handle.shard(), shard->second.told, report);
     }
     v1::ReplicaReport* replica = report->add_replicas();
     FillReplica(handle, *facts, replica);

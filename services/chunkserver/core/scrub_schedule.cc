@@ -10,6 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/crc.h"
 #include "common/types/limits.h"
+#include "services/chunkserver/core/little_endian.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -29,21 +30,8 @@ constexpr uint64_t kCostMin = KiB(256);
 constexpr size_t kFixedBytes = 8 + 4 * (1 + kScrubBuckets + 1);
 constexpr size_t kHandleBytes = 8;
 
-void Append(std::string& out, uint64_t value, int bytes) {
-  for (int i = 0; i < bytes; ++i) {
-    out.push_back(static_cast<char>(value >> (8 * i) & 0xff));
-  }
-}
-
-// Requires that so many bytes are left.
-uint64_t Take(absl::string_view& in, int bytes) {
-  uint64_t value = 0;
-  for (int i = bytes - 1; i >= 0; --i) {
-    value = value << 8 | static_cast<unsigned char>(in[static_cast<size_t>(i)]);
-  }
-  in.remove_prefix(static_cast<size_t>(bytes));
-  return value;
-}
+using little_endian::Append;
+using little_endian::Take;
 
 }  // namespace
 
@@ -51,12 +39,12 @@ uint64_t ScrubCost(uint64_t length_bytes) { return std::max(length_bytes, kCostM
 
 std::string ScrubNote::Encode() const {
   std::string out(kMagic);
-  Append(out, clock_s, 4);
+  Append<uint32_t>(out, clock_s);
   for (const uint32_t oldest : oldest_s) {
-    Append(out, oldest, 4);
+    Append<uint32_t>(out, oldest);
   }
-  Append(out, 0, 4);
-  Append(out, ComputeCrc32c(out).value, 4);
+  Append<uint32_t>(out, 0);
+  Append<uint32_t>(out, ComputeCrc32c(out).value);
   return out;
 }
 
@@ -67,21 +55,21 @@ absl::StatusOr<ScrubNote> ScrubNote::Decode(absl::string_view bytes) {
   if (bytes.size() < kFixedBytes + 4 || !absl::StartsWith(bytes, kMagic)) {
     return damaged("invalid magic bytes");
   }
-  absl::string_view tail = bytes.substr(bytes.size() - 4);
-  if (Take(tail, 4) != ComputeCrc32c(bytes.substr(0, bytes.size() - 4)).value) {
+  const size_t crc_at = bytes.size() - 4;
+  if (little_endian::Get<uint32_t>(bytes, crc_at) != ComputeCrc32c(bytes.substr(0, crc_at)).value) {
     return damaged("checksum mismatch");
   }
   ScrubNote note;
-  absl::string_view in = bytes.substr(kMagic.size(), bytes.size() - kMagic.size() - 4);
-  note.clock_s = static_cast<uint32_t>(Take(in, 4));
+  absl::string_view in = bytes.substr(kMagic.size(), crc_at - kMagic.size());
+  note.clock_s = Take<uint32_t>(in);
   for (uint32_t& oldest : note.oldest_s) {
-    oldest = static_cast<uint32_t>(Take(in, 4));
+    oldest = Take<uint32_t>(in);
     if (oldest > note.clock_s) {
       return damaged("a timestamp is out of range");
     }
   }
   // Older builds wrote a number of damaged chunks here, and their handles.
-  if (const uint64_t count = Take(in, 4); in.size() != count * kHandleBytes) {
+  if (const uint64_t count = Take<uint32_t>(in); in.size() != count * kHandleBytes) {
     return damaged("the length does not match the entry count");
   }
   return note;
@@ -128,11 +116,10 @@ void ScrubPlanner::AddCorrupt(const ScrubCandidate& chunk) {
 }
 
 ScrubPlan ScrubPlanner::Finish() {
+  const std::array<uint32_t, kScrubBuckets>& oldest_s = plan_.note.oldest_s;
   std::vector<size_t> order(kScrubBuckets);
   std::iota(order.begin(), order.end(), size_t{0});
-  const std::array<uint32_t, kScrubBuckets>& oldest_s = plan_.note.oldest_s;
-  std::stable_sort(order.begin(), order.end(),
-                   [&](size_t a, size_t b) { return oldest_s[a] < oldest_s[b]; });
+  std::ranges::stable_sort(order, {}, [&](size_t number) { return oldest_s[number]; });
   double before = 0;
   double wanted = 0;
   for (const size_t number : order) {

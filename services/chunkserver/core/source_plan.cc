@@ -30,10 +30,9 @@ void SourcePlan::OnFailed(const Failure& failure) {
 }
 
 bool SourcePlan::NoSourceHasChunk() const {
-  return !Next().has_value() &&
-         std::all_of(failures_.begin(), failures_.end(), [](const absl::Status& status) {
-           return ReasonOf(status) == v1::REASON_CHUNK_NOT_FOUND;
-         });
+  return !Next().has_value() && std::ranges::all_of(failures_, [](const absl::Status& status) {
+    return ReasonOf(status) == v1::REASON_CHUNK_NOT_FOUND;
+  });
 }
 
 absl::Status SourcePlan::GiveUp(size_t text_bytes_max) const {

@@ -12,7 +12,6 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/bulk/bulk_frame.h"
-#include "common/types/chunks/blocks.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/chunkserver/rpc/read_stream.h"

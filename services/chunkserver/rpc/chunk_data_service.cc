@@ -156,28 +156,24 @@ bool ChunkDataService::LinkOwn(const v1::LinkChunksRequest& request,
 
 bool ChunkDataService::WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chunk,
                                      const WriteDone& done) {
-  if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
-  context_.disk.Post([this, &store, own = chunk, done, begin = RealClock().SteadyNow()]() mutable {
+  auto write = [this, &store, own = chunk, begin = RealClock().SteadyNow()]() mutable {
     const absl::Status status = StoreFromMemory(store, own);
     own.data.reset();
     if (status.ok()) context_.OnServed(ForegroundMonitor::Kind::kWrite, begin);
-    done(status);
-    context_.Leave(DataContext::Caller::kClient);
-  });
-  return true;
+    return status;
+  };
+  return ServeOwnOnDisk(std::move(write), done);
 }
 
 bool ChunkDataService::LoadOwnChunk(ChunkStore& store, const ChunkRange& range,
                                     const WriteDone& done) {
   if (range.ahead) return ReadAhead(store, range, done);
-  if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
-  context_.disk.Post([this, &store, range, done, begin = RealClock().SteadyNow()] {
+  const auto load = [this, &store, range, begin = RealClock().SteadyNow()] {
     const absl::Status status = store.Load(range.handle, range.offset_bytes, range.length_bytes);
     if (status.ok()) context_.OnServed(ForegroundMonitor::Kind::kRead, begin);
-    done(status);
-    context_.Leave(DataContext::Caller::kClient);
-  });
-  return true;
+    return status;
+  };
+  return ServeOwnOnDisk(load, done);
 }
 
 bool ChunkDataService::ReadAhead(ChunkStore& store, const ChunkRange& range,
@@ -264,10 +260,7 @@ grpc::ServerUnaryReactor* ChunkDataService::StatChunk(grpc::CallbackServerContex
     const ChunkHandle handle(request->handle());
     ASSIGN_OR_RETURN(const ReplicaFacts facts, request->verify() ? served.store->Verify(handle)
                                                                  : served.store->LookFor(handle));
-    if (facts.state == ReplicaState::kCorrupt) {
-      return MakeError(v1::REASON_CHECKSUM_MISMATCH,
-                       absl::StrCat("chunk ", handle.ToString(), " is damaged on this server"));
-    }
+    if (facts.state == ReplicaState::kCorrupt) return ChunkDamagedError(handle);
     response->set_length_bytes(facts.length_bytes);
     response->set_crc32c(facts.crc32c.value);
     response->set_verified(facts.state == ReplicaState::kVerified);

@@ -42,9 +42,8 @@ struct ServedStore {
   std::string server_id;
   uint64_t boot_epoch = 0;
   ChunkStore* store = nullptr;
-  ChunkCopier* copier = nullptr;  // null: CopyChunk is UNIMPLEMENTED
-  StripeFinder* stripes =
-      nullptr;  // null: ReadChunk assembles no chunk; otherwise there is a copier
+  ChunkCopier* copier = nullptr;    // null: CopyChunk is UNIMPLEMENTED
+  StripeFinder* stripes = nullptr;  // null: ReadChunk assembles no chunk; else there is a copier
 };
 
 // The chunk servers behind one endpoint: usually one; a gateway hosts many.

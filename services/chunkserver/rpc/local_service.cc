@@ -11,7 +11,6 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/types/chunks/blocks.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/bulk/raw_block_codec.h"
@@ -57,9 +56,7 @@ std::optional<SteadyTime> ReadStream::WaitsForClientSince() {
 void ReadStream::GiveUp(const absl::Status& why) {
   {
     absl::MutexLock lock(&mu_);
-    if (status_.ok()) {
-      status_ = why;
-    }
+    status_.Update(why);
   }
   // A status that is sent as usual would wait behind the message that the client does not take.
   const grpc::Status status = ToGrpc(why);
@@ -70,8 +67,7 @@ void ReadStream::GiveUp(const absl::Status& why) {
 void ReadStream::Advance() {
   bool write = false;
   bool write_is_last = false;
-  absl::Status finish_with;
-  bool finish = false;
+  std::optional<absl::Status> finish_with;
   {
     absl::MutexLock lock(&mu_);
     if (!status_.ok()) {
@@ -98,7 +94,6 @@ void ReadStream::Advance() {
         answered_ = write_is_last;
       } else if (ready_.empty() && !working_ && (all_read_ || !status_.ok())) {
         answered_ = true;
-        finish = true;
         finish_with = status_;
       }
     }
@@ -107,8 +102,8 @@ void ReadStream::Advance() {
     StartWriteAndFinish(&sending_, grpc::WriteOptions(), grpc::Status::OK);
   } else if (write) {
     StartWrite(&sending_);
-  } else if (finish) {
-    Finish(ToGrpc(finish_with));
+  } else if (finish_with.has_value()) {
+    Finish(ToGrpc(*finish_with));
   }
 }
 
@@ -144,9 +139,7 @@ void ReadStream::OnWriteDone(bool ok) {
     absl::MutexLock lock(&mu_);
     writing_ = false;
     sending_.Clear();
-    if (!ok && status_.ok()) {
-      status_ = absl::CancelledError("the reader disconnected");
-    }
+    if (!ok) status_.Update(absl::CancelledError("the reader disconnected"));
   }
   Advance();
 }
@@ -154,9 +147,7 @@ void ReadStream::OnWriteDone(bool ok) {
 void ReadStream::OnCancel() {
   {
     absl::MutexLock lock(&mu_);
-    if (status_.ok()) {
-      status_ = absl::CancelledError("the reader disconnected, or its deadline passed");
-    }
+    status_.Update(absl::CancelledError("the reader disconnected, or its deadline passed"));
   }
   Advance();
 }
@@ -238,10 +229,7 @@ void ReadStream::AssembleOne() {
                      if (!status.ok()) return self->EndWork(status);
                      BulkPayload payload;
                      payload.offset_bytes = offset;
-                     const absl::string_view data(buffer->data(), bytes);
-                     for (uint64_t at = 0; at < bytes; at += kBlockBytes) {
-                       payload.blocks.push_back(ComputeCrc32c(data.substr(at, kBlockBytes)));
-                     }
+                     payload.blocks = ComputeBlocks({buffer->data(), bytes});
                      payload.data.push_back(SliceOf(std::move(buffer), bytes));
                      self->EndWork(EncodeReadChunk(payload));
                    });
@@ -274,8 +262,7 @@ void ReadStream::Work() {
       break;
     }
     if (waits_since_.has_value()) {
-      context_.options.traffic->OnServed(ForegroundMonitor::Kind::kRead,
-                                         RealClock().SteadyNow() - *waits_since_);
+      context_.OnServed(ForegroundMonitor::Kind::kRead, *waits_since_);
       waits_since_.reset();
     }
     {
@@ -319,10 +306,7 @@ void AssembledRead::Open(DataContext& context, const ServedStore& served,
   const StripeAssembler::Options options{request.traffic(), kFragmentTimeout};
   served.stripes->Find(handle, [&context, &served, handle, options, opened = std::move(opened)](
                                    std::optional<v1::Stripe> stripe) mutable {
-    if (!stripe.has_value()) {
-      return opened(MakeError(v1::REASON_CHUNK_NOT_FOUND,
-                              absl::StrCat("chunk ", handle.ToString(), " is not on this server")));
-    }
+    if (!stripe.has_value()) return opened(ChunkNotFoundError(handle));
     if (!IsView(handle)) stripe->clear_content();
     PreferOwnReplicas(served.server_id, *stripe);
     opened(std::make_unique<AssembledRead>(
@@ -366,13 +350,6 @@ struct FindStripeCall {
 }  // namespace
 
 StripeFinder::StripeFinder(std::string cluster_id, std::shared_ptr<PostGate> gate,
-                           std::function<std::string(ShardId)> leader_of)
-    : StripeFinder(std::move(cluster_id), std::move(gate),
-                   LeadersFor([leader_of = std::move(leader_of)](ShardId shard) {
-                     return std::vector<std::string>{leader_of(shard)};
-                   })) {}
-
-StripeFinder::StripeFinder(std::string cluster_id, std::shared_ptr<PostGate> gate,
                            LeadersFor leaders_for)
     : cluster_id_(std::move(cluster_id)),
       gate_(std::move(gate)),
@@ -385,7 +362,7 @@ void StripeFinder::Find(ChunkHandle chunk, Done done) {
 }
 
 void StripeFinder::Ask(ChunkHandle chunk, std::vector<std::string> leaders, Done done) {
-  if (leaders.empty() || leaders.front().empty()) return done(std::nullopt);
+  if (leaders.empty()) return done(std::nullopt);
   const auto call = std::make_shared<FindStripeCall>();
   call->stub = v1::ChunkServerControl::NewStub(channels_.Get(leaders.front()));
   call->request.set_handle(StoredOf(chunk).value());

@@ -88,10 +88,7 @@ class StripeFinder {
  public:
   using Done = absl::AnyInvocable<void(std::optional<v1::Stripe>)>;
 
-  // `leader_of` runs behind `gate`, and returns an address or nothing.
-  StripeFinder(std::string cluster_id, std::shared_ptr<PostGate> gate,
-               std::function<std::string(ShardId)> leader_of);
-  // The leaders are asked in turn until one knows the chunk's shard.
+  // Runs behind `gate`. The leaders are asked in turn until one knows the chunk's shard.
   using LeadersFor = std::function<std::vector<std::string>(ShardId)>;
   StripeFinder(std::string cluster_id, std::shared_ptr<PostGate> gate, LeadersFor leaders_for);
 

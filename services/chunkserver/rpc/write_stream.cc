@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,10 +20,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
-#include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
-#include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/rpc/bulk/raw_block_codec.h"
 #include "common/rpc/server/grpc_server.h"
@@ -345,9 +344,7 @@ class WriteStream final : public grpc::ServerReadReactor<grpc::ByteBuffer>,
         if (status.ok()) {
           v1::WriteChunkResponse answer;
           answer.add_server_ids(served_->server_id);
-          for (const std::string& id : *chain_servers_) {
-            answer.add_server_ids(id);
-          }
+          answer.mutable_server_ids()->Add(chain_servers_->begin(), chain_servers_->end());
           *response_ = SerializeMessage(answer);
         }
         Finish(ToGrpc(status));
@@ -397,10 +394,7 @@ class WriteStream final : public grpc::ServerReadReactor<grpc::ByteBuffer>,
     }
     const SteadyTime begin = RealClock().SteadyNow();
     RETURN_IF_ERROR(writer_->Append(blocks));
-    if (context_.options.traffic != nullptr) {
-      context_.options.traffic->OnServed(ForegroundMonitor::Kind::kWrite,
-                                         RealClock().SteadyNow() - begin);
-    }
+    context_.OnServed(ForegroundMonitor::Kind::kWrite, begin);
     if (message.finish.has_value()) {
       RETURN_IF_ERROR(
           writer_->Prepare(message.finish->length_bytes(), Crc32c{message.finish->crc32c()}));
@@ -424,11 +418,8 @@ class WriteStream final : public grpc::ServerReadReactor<grpc::ByteBuffer>,
                                                          header.length_hint_bytes()));
     if (header.forward_size() > 0) {
       next_server_id_ = header.forward(0).server_id();
-      ChainForwarder::Events events;
-      events.on_sent = [self = shared_from_this()] { self->OnForwarded(); };
-      events.on_done = [self = shared_from_this()](absl::StatusOr<v1::WriteChunkResponse> answer) {
-        self->OnChainDone(std::move(answer));
-      };
+      ChainForwarder::Events events{std::bind_front(&WriteStream::OnForwarded, shared_from_this()),
+                                    std::bind_front(&WriteStream::OnChainDone, shared_from_this())};
       std::shared_ptr<ChainForwarder> forwarder =
           ChainForwarder::Start(context_, *call_, header.forward(0), std::move(events));
       absl::MutexLock lock(&mu_);

@@ -9,7 +9,6 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
 #include "common/base/check.h"
-#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/chunk_verification.h"
@@ -28,17 +27,17 @@ constexpr absl::string_view kLinkSuffix = ".link";
 // Verification reads so much at once.
 constexpr uint64_t kVerifyBytes = MiB(1);
 
-absl::Status NoSuchChunk(ChunkHandle handle) {
+}  // namespace
+
+absl::Status ChunkNotFoundError(ChunkHandle handle) {
   return MakeError(v1::REASON_CHUNK_NOT_FOUND,
                    absl::StrCat("chunk ", handle.ToString(), " is not on this server"));
 }
 
-absl::Status IsCorrupt(ChunkHandle handle) {
+absl::Status ChunkDamagedError(ChunkHandle handle) {
   return MakeError(v1::REASON_CHECKSUM_MISMATCH,
                    absl::StrCat("chunk ", handle.ToString(), " is damaged on this server"));
 }
-
-}  // namespace
 
 std::string StoreLayout::ChunkFolder(ChunkHandle handle) const {
   return JoinPath(ChunksFolder(), absl::StrFormat("%02x", handle.value() & 0xff));
@@ -66,7 +65,7 @@ ChunkStore::ChunkStore(FileSystem& fs, ChunkStoreOptions options)
       options_(std::move(options)),
       layout_(options_.folder),
       markers_(std::make_unique<ChangeMarkers>(fs, options_.folder, options_.keeps_index)),
-      containers_(std::make_unique<ContainerSet>(fs, options_, markers_.get())),
+      containers_(std::make_unique<ContainerSet>(fs, options_, *markers_)),
       stored_index_(std::make_unique<StoredIndex>(*this)) {
   CHECK_GT(options_.open_files_max, 0u);
   CHECK(!options_.capacity_is_nominal || options_.capacity_bytes > 0);
@@ -220,14 +219,14 @@ absl::Status ChunkStore::CreateZeroChunk(ChunkHandle handle, uint64_t length_byt
   return writer->Finish(length_bytes, CombineBlocks(writer->blocks_, length_bytes));
 }
 
-absl::StatusOr<ReplicaFacts> ChunkStore::FindForUse(ChunkHandle handle) {
+absl::StatusOr<ReplicaFacts> ChunkStore::Stat(ChunkHandle handle) {
   if (!serving()) {
     return NotServing();
   }
   absl::MutexLock lock(&mu_);
   const std::optional<ReplicaFacts> facts = index_.Find(handle);
   if (!facts.has_value() || deleting_.contains(handle)) {
-    return NoSuchChunk(handle);
+    return ChunkNotFoundError(handle);
   }
   return *facts;
 }
@@ -259,16 +258,12 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenOwnFile(ChunkHa
         v1::REASON_CHECKSUM_MISMATCH,
         absl::StrCat("the file of chunk ", handle.ToString(), " holds something else"));
   }
-  auto open = std::make_shared<OpenChunk>();
-  open->header = std::move(header);
-  open->header.handle = handle;
-  open->file = std::move(file);
-  open->deletes = deletes;
-  return open;
+  header.handle = handle;
+  return std::make_shared<OpenChunk>(OpenChunk{std::move(header), std::move(file), deletes});
 }
 
 std::shared_ptr<const OpenChunk> ChunkStore::FindOpen(ChunkHandle handle) {
-  const absl::StatusOr<ReplicaFacts> facts = FindForUse(handle);
+  const absl::StatusOr<ReplicaFacts> facts = Stat(handle);
   if (!facts.ok() || facts->state == ReplicaState::kCorrupt) {
     return nullptr;
   }
@@ -292,9 +287,9 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::Open(ChunkHandle ha
     return open;
   }
   const uint64_t deletes = deletes_.load();
-  ASSIGN_OR_RETURN(const ReplicaFacts facts, FindForUse(handle));
+  ASSIGN_OR_RETURN(const ReplicaFacts facts, Stat(handle));
   if (facts.state == ReplicaState::kCorrupt) {
-    return IsCorrupt(handle);
+    return ChunkDamagedError(handle);
   }
   const ChunkPlace place = PlaceOf(handle);
   absl::StatusOr<std::shared_ptr<const OpenChunk>> opened = OpenFile(handle, facts);
@@ -304,7 +299,7 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::Open(ChunkHandle ha
   std::shared_ptr<const OpenChunk> evicted;  // closed outside the lock
   absl::MutexLock lock(&mu_);
   if (deleting_.contains(handle) || !index_.Find(handle).has_value()) {
-    return NoSuchChunk(handle);
+    return ChunkNotFoundError(handle);
   }
   // A small packed chunk needs no entry. One that was moved meanwhile would keep a removed file open.
   const bool keep = (*opened)->packed
@@ -337,7 +332,7 @@ absl::StatusOr<size_t> ChunkStore::ReadBlocks(const OpenChunk& chunk, uint64_t f
   }
   if (!status.ok()) {
     MarkCorrupt(header.handle, status);
-    return IsCorrupt(header.handle);
+    return ChunkDamagedError(header.handle);
   }
   return bytes;
 }
@@ -348,7 +343,7 @@ absl::Status ChunkStore::ReadAndVerify(const OpenChunk& chunk, uint64_t first, u
       chunk.file->ReadAt(chunk.data_offset_bytes + first * kBlockBytes, bytes, out);
   RETURN_IF_ERROR(got.status());
   if (*got != bytes) {
-    return IsCorrupt(chunk.header.handle);
+    return ChunkDamagedError(chunk.header.handle);
   }
   return VerifyBlocks(chunk.header, first, absl::string_view(out, bytes));
 }
@@ -356,11 +351,11 @@ absl::Status ChunkStore::ReadAndVerify(const OpenChunk& chunk, uint64_t first, u
 absl::Status ChunkStore::ReadFromSuccessor(const OpenChunk& chunk, uint64_t first, uint64_t bytes,
                                            char* out) {
   const ChunkHandle handle = chunk.header.handle;
-  ASSIGN_OR_RETURN(const ReplicaFacts facts, FindForUse(handle));
+  ASSIGN_OR_RETURN(const ReplicaFacts facts, Stat(handle));
   ASSIGN_OR_RETURN(const std::shared_ptr<const OpenChunk> successor, OpenFile(handle, facts));
   if (successor->header.length_bytes != chunk.header.length_bytes ||
       successor->header.blocks != chunk.header.blocks) {
-    return IsCorrupt(handle);
+    return ChunkDamagedError(handle);
   }
   RETURN_IF_ERROR(ReadAndVerify(*successor, first, bytes, out));
   std::shared_ptr<const OpenChunk> dropped;  // closed outside the lock
@@ -369,8 +364,6 @@ absl::Status ChunkStore::ReadFromSuccessor(const OpenChunk& chunk, uint64_t firs
   dropped = TakeOpenLocked(handle);
   return absl::OkStatus();
 }
-
-absl::StatusOr<ReplicaFacts> ChunkStore::Stat(ChunkHandle handle) { return FindForUse(handle); }
 
 absl::StatusOr<ReplicaFacts> ChunkStore::Verify(ChunkHandle handle, bool keeps_cached) {
   ASSIGN_OR_RETURN(const std::unique_ptr<ChunkVerification> verification,
@@ -397,7 +390,7 @@ std::shared_ptr<const OpenChunk> ChunkStore::TakeOpenLocked(ChunkHandle handle) 
 absl::StatusOr<ChunkIndex::Chunk> ChunkStore::BeginRemoval(const Deletion& deletion) {
   const ChunkHandle handle = deletion.handle;
   const uint32_t length_bytes = deletion.length_bytes;
-  ASSIGN_OR_RETURN(const ReplicaFacts facts, FindForUse(handle));
+  ASSIGN_OR_RETURN(const ReplicaFacts facts, Stat(handle));
   const bool corrupt = facts.state == ReplicaState::kCorrupt;
   if (length_bytes != 0 && length_bytes != facts.length_bytes && !corrupt) {
     return absl::FailedPreconditionError(absl::StrCat(
@@ -410,7 +403,7 @@ absl::StatusOr<ChunkIndex::Chunk> ChunkStore::BeginRemoval(const Deletion& delet
                            ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !moving_.contains(handle); };
   mu_.Await(absl::Condition(&settled));
   if (!index_.Find(handle).has_value() || !deleting_.insert(handle).second) {
-    return NoSuchChunk(handle);
+    return ChunkNotFoundError(handle);
   }
   dropped = TakeOpenLocked(handle);
   return ChunkIndex::Chunk{handle, *index_.Find(handle), index_.PlaceOf(handle)};
@@ -456,35 +449,6 @@ StoreUsage ChunkStore::UsageSince(const StoreUsage& seen) {
                                     : std::min(space->capacity_bytes, space->free_bytes + bytes);
   }
   return UsageLocked(space);
-}
-
-std::vector<std::pair<ChunkHandle, ReplicaFacts>> ChunkStore::List(ChunkHandle after,
-                                                                   size_t chunks_max) {
-  std::vector<std::pair<ChunkHandle, ReplicaFacts>> out;
-  absl::MutexLock lock(&mu_);
-  index_.Visit(after, [&](ChunkHandle handle, const ReplicaFacts& facts) {
-    if (out.size() == chunks_max) {
-      return false;
-    }
-    out.emplace_back(handle, facts);
-    return true;
-  });
-  return out;
-}
-
-std::vector<ChunkStore::Verification> ChunkStore::ListVerifications(ChunkHandle after,
-                                                                    size_t chunks_max) {
-  std::vector<Verification> out;
-  absl::MutexLock lock(&mu_);
-  index_.VisitVerifications(
-      after, [&](ChunkHandle handle, const ReplicaFacts& facts, uint32_t verified_s) {
-        if (out.size() == chunks_max) {
-          return false;
-        }
-        out.push_back(Verification{.handle = handle, .facts = facts, .verified_s = verified_s});
-        return true;
-      });
-  return out;
 }
 
 }  // namespace ballast::chunkserver

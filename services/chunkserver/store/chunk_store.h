@@ -13,7 +13,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -107,7 +106,7 @@ class StoreLayout {
   static std::optional<ChunkHandle> HandleOfName(absl::string_view name);
   std::string StagingFolder() const { return JoinPath(folder_, "staging"); }
   std::string QuarantineFolder() const { return JoinPath(folder_, "quarantine"); }
-  // The chunks that were found damaged (store/damaged_list.h).
+  // The chunks that were found damaged, so that a restart, which reads headers only, knows them.
   std::string DamagedFile() const { return JoinPath(folder_, "damaged"); }
 
  private:
@@ -162,6 +161,10 @@ struct StoreUsage {
       space;  // as if no file were shared; absent: the file system gave no answer
   int64_t net_written_bytes = 0;
 };
+
+// NOT_FOUND / CHUNK_NOT_FOUND and DATA_LOSS / CHECKSUM_MISMATCH.
+absl::Status ChunkNotFoundError(ChunkHandle handle);
+absl::Status ChunkDamagedError(ChunkHandle handle);
 
 class ChunkWriter;
 
@@ -261,14 +264,10 @@ class ChunkStore {
   // Begins a chunk and reserves space for `length_hint_bytes` (0: space is reserved as it grows).
   //   ALREADY_EXISTS / CHUNK_EXISTS      the handle is, or is being, stored here
   //   RESOURCE_EXHAUSTED / NO_SPACE      nothing is kept
-  absl::StatusOr<std::unique_ptr<ChunkWriter>> StartWrite(ChunkHandle handle,
-                                                          uint64_t length_hint_bytes) {
-    return StartWrite(handle, length_hint_bytes, /*uses_reserve=*/false);
-  }
   // `uses_reserve`: the hinted length may take a quarter of what is left free on the file system.
   absl::StatusOr<std::unique_ptr<ChunkWriter>> StartWrite(ChunkHandle handle,
                                                           uint64_t length_hint_bytes,
-                                                          bool uses_reserve);
+                                                          bool uses_reserve = false);
 
   // Stores whole chunks with one sync, and returns the outcome of each, with the codes of StartWrite
   // and ChunkWriter. Requires: none is longer than packed_bytes_max(). Concurrent calls share the sync. Data
@@ -333,7 +332,7 @@ class ChunkStore {
 
   // What is known, without a look at the disk. Does not block. NOT_FOUND / CHUNK_NOT_FOUND. A
   // corrupt chunk is no error here.
-  absl::StatusOr<ReplicaFacts> Stat(ChunkHandle handle);
+  absl::StatusOr<ReplicaFacts> Stat(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
 
   // The same, if its file is there; nothing is read of it.
   absl::StatusOr<ReplicaFacts> LookFor(ChunkHandle handle);
@@ -365,8 +364,7 @@ class ChunkStore {
   // deleted since. Chunks that a scan has found since take no additional space. Does not block.
   StoreUsage UsageSince(const StoreUsage& seen);
   // The chunks with handles above `after`, ascending, at most `chunks_max`. Does not block.
-  std::vector<std::pair<ChunkHandle, ReplicaFacts>> List(ChunkHandle after, size_t chunks_max);
-  // The same, with the place of each.
+  // `verified_s` is when one was verified, written, or found corrupt; 0 if not since this start.
   std::vector<ChunkIndex::Chunk> ListChunks(ChunkHandle after, size_t chunks_max);
   // Not packed() if the chunk is unknown. Does not block.
   ChunkPlace PlaceOf(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
@@ -415,14 +413,6 @@ class ChunkStore {
   void SetVerificationClock(uint32_t now_s) {
     verification_clock_s_.store(now_s, std::memory_order_relaxed);
   }
-  struct Verification {
-    ChunkHandle handle;
-    ReplicaFacts facts;
-    // When it was verified, written, or found corrupt; 0 if not since this start.
-    uint32_t verified_s = 0;
-  };
-  // As List.
-  std::vector<Verification> ListVerifications(ChunkHandle after, size_t chunks_max);
 
   // --- reports, one reporter a master (core/report_builder.h); these do not block ---
   using ReporterId = uint64_t;
@@ -479,7 +469,6 @@ class ChunkStore {
   absl::StatusOr<std::shared_ptr<const OpenChunk>> OpenFile(ChunkHandle handle,
                                                             const ReplicaFacts& facts,
                                                             bool from_disk = false);
-  absl::StatusOr<ReplicaFacts> FindForUse(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
   // Reads `bytes` from block `first` on, and verifies them; marks nothing.
   absl::Status ReadAndVerify(const OpenChunk& chunk, uint64_t first, uint64_t bytes, char* out);
   // The same from the replica that has come since the one that `chunk` opened was deleted. Failure:
@@ -617,11 +606,7 @@ class ChunkStore {
   absl::flat_hash_map<ChunkHandle, OpenList::iterator> open_by_handle_ ABSL_GUARDED_BY(mu_);
 };
 
-// The file `damaged` of a chunk server's folder: which chunks were found damaged, so that a
-// restart, which reads headers only, does not take them for whole.
-
-inline constexpr size_t kDamagedListMax = 4096;  // of more, those with the lowest handles
-
+// The content of StoreLayout::DamagedFile.
 std::string EncodeDamagedList(const std::vector<ChunkHandle>& chunks);
 // Ascending. DATA_LOSS if it is damaged. Any input is safe.
 absl::StatusOr<std::vector<ChunkHandle>> DecodeDamagedList(absl::string_view content);

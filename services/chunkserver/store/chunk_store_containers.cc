@@ -34,6 +34,12 @@ void LogDamage(const std::string& path, const ContainerContents& contents) {
   }
 }
 
+absl::Status BadRecord(const ChunkIndex::Chunk& chunk, uint64_t id) {
+  return MakeError(v1::REASON_CHECKSUM_MISMATCH,
+                   absl::StrCat("the record at offset ", chunk.place.offset_bytes, " of container ",
+                                ContainerName(id), " does not match its checksum"));
+}
+
 }  // namespace
 
 // A crash during a move leaves two copies. One should go now, or it could outlive a delete. If a
@@ -120,8 +126,7 @@ void ChunkStore::AdoptRecords(uint32_t number, absl::Span<const ScannedRecord> r
   {
     absl::MutexLock lock(&mu_);
     for (const auto& [record, has_bad_data] : records) {
-      const bool corrupt =
-          has_bad_data || std::binary_search(damaged.begin(), damaged.end(), record.handle);
+      const bool corrupt = has_bad_data || std::ranges::binary_search(damaged, record.handle);
       const ChunkIndex::Chunk chunk{
           .handle = record.handle,
           .facts = {record.length_bytes, record.crc32c,
@@ -190,9 +195,8 @@ absl::Status ChunkStore::ConfirmContainer(uint32_t number) {
   const auto is_held = [&](const ContainerRecord& record) {
     return PlaceOf(record.handle) == ChunkPlace{number, record.offset_bytes};
   };
-  if (std::none_of(contents.deleted.begin(), contents.deleted.end(), is_held) &&
-      std::all_of(contents.records.begin(), contents.records.end(),
-                  [&](const ScannedRecord& found) { return is_held(found.record); })) {
+  if (std::ranges::none_of(contents.deleted, is_held) &&
+      std::ranges::all_of(contents.records, is_held, &ScannedRecord::record)) {
     containers_->Confirm(number, contents);
     return absl::OkStatus();
   }
@@ -228,18 +232,18 @@ absl::StatusOr<ChunkStore::ContainerReport> ChunkStore::ScanContainers(
   absl::MutexLock scanning(&container_scan_mu_);
   ASSIGN_OR_RETURN(const std::vector<uint64_t> ids, ListContainers(fs_, options_.folder));
   std::map<uint64_t, ContainerSet::Known> known = containers_->ById();
-  const auto is_lost = [&](uint64_t id, const ContainerSet::Known& container) {
+  const auto is_lost = [&](const std::pair<const uint64_t, ContainerSet::Known>& entry) {
+    const auto& [id, container] = entry;
     return container.missing || (!std::binary_search(ids.begin(), ids.end(), id) &&
                                  !fs_.Exists(ContainerPath(options_.folder, id)).value_or(true));
   };
   std::set<uint32_t> lost;
-  if (std::any_of(known.begin(), known.end(),
-                  [&](const auto& entry) { return is_lost(entry.first, entry.second); })) {
+  if (std::ranges::any_of(known, is_lost)) {
     // A container that is being created or removed has no file either, so look again when none is.
     absl::MutexLock exclusive(&containers_mu_);
     known = containers_->ById();
     std::erase_if(known, [&](const auto& entry) {
-      if (!is_lost(entry.first, entry.second)) return false;
+      if (!is_lost(entry)) return false;
       LogError("containers.missing", {{"file", ContainerPath(options_.folder, entry.first)}});
       containers_->SetMissing(entry.second.number);
       return lost.insert(entry.second.number).second;
@@ -272,20 +276,6 @@ absl::StatusOr<ChunkStore::ContainerReport> ChunkStore::ScanContainers(
 }
 
 // The store's operations on chunks in containers.
-
-namespace {
-
-ContainerRecord RecordOf(const ChunkIndex::Chunk& chunk) {
-  return {chunk.handle, chunk.place.offset_bytes, chunk.facts.length_bytes, chunk.facts.crc32c};
-}
-
-absl::Status BadRecord(const ChunkIndex::Chunk& chunk, uint64_t id) {
-  return MakeError(v1::REASON_CHECKSUM_MISMATCH,
-                   absl::StrCat("the record at offset ", chunk.place.offset_bytes, " of container ",
-                                ContainerName(id), " does not match its checksum"));
-}
-
-}  // namespace
 
 ChunkPlace ChunkStore::PlaceOf(ChunkHandle handle) {
   absl::MutexLock lock(&mu_);
@@ -497,8 +487,9 @@ absl::Status ChunkStore::Discard(absl::Span<const ChunkIndex::Chunk> copies) {
   if (!folders.empty()) status.Update(markers_->Sync());
   for (const std::string& folder : folders) status.Update(fs_.SyncDir(folder));
   for (const auto& [number, marked] : records) {
-    bool changed = false;
-    status.Update(containers_->MarkDeleted(number, marked, changed));
+    ContainerSet::Marks marks{number, marked};
+    containers_->MarkAllDeleted(absl::MakeSpan(&marks, 1));
+    status.Update(marks.outcome);
     for (const ContainerRecord& record : marked) containers_->Release(number, record.length_bytes);
   }
   return status;

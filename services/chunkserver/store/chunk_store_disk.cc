@@ -24,6 +24,8 @@ namespace {
 // So many files that could not be read are remembered between two looks at the disk.
 constexpr size_t kRefusalsMax = 64;
 constexpr uint64_t kDamagedFileBytesMax = KiB(128);
+constexpr size_t kDamagedListMax = 4096;  // of more, those with the lowest handles
+constexpr absl::string_view kDamagedListTitle = "ballast damaged chunks, format 1\n";
 
 // The free space does not show a quota or a limit on file sizes, so only this names the cause.
 // Logs once a minute at most in a process.
@@ -148,7 +150,7 @@ absl::Status ChunkStore::ReadError(ChunkHandle handle, const absl::Status& why, 
   if (absl::IsUnavailable(why)) {
     return MakeError(v1::REASON_OVERLOADED, why.message());  // out of descriptors
   }
-  RETURN_IF_ERROR(FindForUse(handle).status());  // deleted meanwhile
+  RETURN_IF_ERROR(Stat(handle).status());  // deleted meanwhile
   if (absl::IsNotFound(why)) {
     if (DropMissing(handle, deletes)) {
       LogError("chunk_store.missing_chunk", {{"chunk", handle.ToString()}});
@@ -266,7 +268,7 @@ void ChunkStore::RetryDamagedList() {
 
 absl::StatusOr<ReplicaFacts> ChunkStore::LookFor(ChunkHandle handle) {
   const uint64_t deletes = deletes_.load();
-  ASSIGN_OR_RETURN(const ReplicaFacts facts, FindForUse(handle));
+  ASSIGN_OR_RETURN(const ReplicaFacts facts, Stat(handle));
   const absl::StatusOr<bool> there = HasFile(handle);
   if (!there.ok() || !*there) {
     return ReadError(handle, there.ok() ? absl::NotFoundError("") : there.status(), deletes);
@@ -338,14 +340,8 @@ ChunkStore::Refusals ChunkStore::TakeRefusals() {
   return std::exchange(refusals_, Refusals());
 }
 
-namespace {
-
-constexpr absl::string_view kTitle = "ballast damaged chunks, format 1\n";
-
-}  // namespace
-
 std::string EncodeDamagedList(const std::vector<ChunkHandle>& chunks) {
-  std::string body(kTitle);
+  std::string body(kDamagedListTitle);
   for (const ChunkHandle handle : chunks) {
     absl::StrAppend(&body, handle.ToString(), "\n");
   }
@@ -354,7 +350,7 @@ std::string EncodeDamagedList(const std::vector<ChunkHandle>& chunks) {
 
 absl::StatusOr<std::vector<ChunkHandle>> DecodeDamagedList(absl::string_view content) {
   ASSIGN_OR_RETURN(const std::vector<std::string> lines,
-                   UnsealText("the list of damaged chunks", kTitle, content));
+                   UnsealText("the list of damaged chunks", kDamagedListTitle, content));
   std::vector<ChunkHandle> chunks;
   for (const std::string& line : lines) {
     uint64_t value = 0;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // How the store gives the bytes of its chunks further handles.
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -58,7 +57,7 @@ std::vector<absl::Status> ChunkStore::Link(absl::Span<const NewLink> links) {
 
 absl::StatusOr<ChunkStore::PendingLink> ChunkStore::FindLinkSource(const NewLink& link,
                                                                    absl::Status& outcome) {
-  RETURN_IF_ERROR(FindForUse(link.source).status());
+  RETURN_IF_ERROR(Stat(link.source).status());
   PendingLink pending{.wanted = link, .outcome = &outcome};
   absl::MutexLock lock(&mu_);
   index_.VisitChunks(ChunkHandle(link.source.value() - 1), [&](const ChunkIndex::Chunk& chunk) {

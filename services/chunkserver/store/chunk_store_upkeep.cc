@@ -90,10 +90,7 @@ void ChunkStore::RemoveRecords(absl::Span<Removal> removals) {
   for (const auto& [number, own] : by_container) {
     std::vector<ContainerRecord> records;
     records.reserve(own.size());
-    for (const Removal* const removal : own) {
-      const auto& [handle, facts, place, verified_s] = removal->chunk;
-      records.push_back({handle, place.offset_bytes, facts.length_bytes, facts.crc32c});
-    }
+    for (const Removal* const removal : own) records.push_back(RecordOf(removal->chunk));
     // A held file is only hidden, and is back after a crash.
     if (!files_are_held && containers_->UnlinkIfLast(number, records)) {
       unlinked.insert(unlinked.end(), own.begin(), own.end());
@@ -195,7 +192,7 @@ absl::Status ChunkStore::Load(ChunkHandle handle, uint64_t offset_bytes, uint64_
 }
 
 void ChunkStore::DropPackedFromCache(ChunkHandle handle) {
-  const absl::StatusOr<ReplicaFacts> facts = FindForUse(handle);
+  const absl::StatusOr<ReplicaFacts> facts = Stat(handle);
   const ChunkPlace place = PlaceOf(handle);
   if (!facts.ok() || !place.packed()) return;
   const absl::StatusOr<std::shared_ptr<File>> file = containers_->Open(place.container);

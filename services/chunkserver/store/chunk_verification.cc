@@ -20,7 +20,7 @@ absl::StatusOr<std::unique_ptr<ChunkVerification>> ChunkVerification::Start(Chun
     store.ConfirmContainer(place.container).IgnoreError();  // the read meets the same error
   }
   const uint64_t deletes = store.deletes();
-  ASSIGN_OR_RETURN(const ReplicaFacts facts, store.FindForUse(handle));
+  ASSIGN_OR_RETURN(const ReplicaFacts facts, store.Stat(handle));
   bool cold = false;
   uint64_t marks = 0;
   {

@@ -171,7 +171,7 @@ absl::Status ChunkWriter::AppendToFile(const VerifiedBlocks& blocks) {
 
 absl::Status ChunkWriter::WriteBlocks(const VerifiedBlocks& blocks) {
   const std::vector<Crc32c>& crcs = blocks.blocks();
-  const bool may_have_zeros = std::find(crcs.begin(), crcs.end(), ZeroBlockCrc()) != crcs.end();
+  const bool may_have_zeros = std::ranges::contains(crcs, ZeroBlockCrc());
   PieceCursor cursor(blocks.pieces());
   // All at once, or block by block.
   const uint64_t step = may_have_zeros ? kBlockBytes : blocks.bytes();
@@ -342,9 +342,9 @@ absl::Status ChunkWriter::SyncNameAndPublish() {
   committed_ = true;
   // What was checked are the bytes in memory; what the disk has made of them nobody has read yet.
   store_.Publish(handle_,
-                 ReplicaFacts{.length_bytes = static_cast<uint32_t>(length_),
-                              .crc32c = crc32c_,
-                              .state = ReplicaState::kUnverified},
+                 {.length_bytes = static_cast<uint32_t>(length_),
+                  .crc32c = crc32c_,
+                  .state = ReplicaState::kUnverified},
                  reserved_bytes_);
   return absl::OkStatus();
 }

@@ -190,9 +190,7 @@ absl::StatusOr<size_t> Compaction::MoveChunks(const std::vector<ChunkIndex::Chun
   absl::Status status = Copy(moves);
   status.Update(store_.DiskError(store_.EndMoves(moves)));
   RETURN_IF_ERROR(status);
-  return static_cast<size_t>(
-      std::count_if(moves.begin(), moves.end(),
-                    [](const ChunkStore::Move& move) { return move.to.has_value(); }));
+  return std::ranges::count_if(moves, [](const auto& move) { return move.to.has_value(); });
 }
 
 absl::StatusOr<std::string> Compaction::Read(const ChunkIndex::Chunk& chunk) {
@@ -265,10 +263,9 @@ absl::Status Compaction::ReadBack(absl::Span<const ChunkIndex::Chunk> copies) {
                                                        end - first.offset_bytes));
     bytes.resize(end - first.offset_bytes);
     for (const ChunkIndex::Chunk& copy : copies.first(count)) {
-      const uint32_t offset = copy.place.offset_bytes;
-      if (!IsRecordIntact({options.cluster_id, id},
-                          {copy.handle, offset, copy.facts.length_bytes, copy.facts.crc32c},
-                          absl::string_view(bytes).substr(offset - first.offset_bytes))) {
+      const auto record =
+          absl::string_view(bytes).substr(copy.place.offset_bytes - first.offset_bytes);
+      if (!IsRecordIntact({options.cluster_id, id}, RecordOf(copy), record)) {
         return absl::DataLossError(path + " does not return what was written to it");
       }
     }

@@ -132,14 +132,9 @@ absl::StatusOr<std::vector<uint64_t>> ListContainers(FileSystem& fs, absl::strin
 }
 
 absl::StatusOr<ContainerContents> ReadContainer(FileSystem& fs, absl::string_view folder,
-                                                const ContainerKey& key, SyncFirst sync) {
-  return ReadContainerAfter(fs, folder, key, sync, {}, kContainerPrefixBytes);
-}
-
-absl::StatusOr<ContainerContents> ReadContainerAfter(FileSystem& fs, absl::string_view folder,
-                                                     const ContainerKey& key, SyncFirst sync,
-                                                     absl::Span<const ContainerRecord> known,
-                                                     uint64_t known_bytes) {
+                                                const ContainerKey& key, SyncFirst sync,
+                                                absl::Span<const ContainerRecord> known,
+                                                uint64_t known_bytes) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    fs.Open(ContainerPath(folder, key.id), OpenMode::kRead));
   ContainerContents contents;
@@ -161,8 +156,8 @@ absl::StatusOr<ContainerContents> ReadContainerAfter(FileSystem& fs, absl::strin
     const uint64_t end = std::min(contents.file_bytes, kLargeContainerFileBytesMax);
     const uint64_t begin = std::min(known_bytes, end);
     contents.partial = begin > kContainerPrefixBytes;
-    ContainerScan scan = ScanContainerTail(
-        key, ReadAroundErrors(*file, begin, end - begin, contents.incomplete), begin);
+    ContainerScan scan =
+        ScanContainer(key, ReadAroundErrors(*file, begin, end - begin, contents.incomplete), begin);
     for (const ContainerRecord& record : known) {
       if (record.offset_bytes < begin) scan.records.push_back({record});
     }

@@ -35,18 +35,20 @@ struct ContainerContents {
   std::vector<ContainerRecord> deleted;
 };
 
+// Requires a packed chunk.
+inline ContainerRecord RecordOf(const ChunkIndex::Chunk& chunk) {
+  return {chunk.handle, chunk.place.offset_bytes, chunk.facts.length_bytes, chunk.facts.crc32c};
+}
+
 enum class SyncFirst : bool { kNo, kYes };
 
 // Reads the index, or scans the records if there is no intact one. With SyncFirst::kYes a scan
 // finds only what survives a power loss. Fails only if the file cannot be opened.
+// `known` are the live records of the first `known_bytes`: only the rest is scanned.
 absl::StatusOr<ContainerContents> ReadContainer(FileSystem& fs, absl::string_view folder,
-                                                const ContainerKey& key, SyncFirst sync);
-
-// The same if `known` are the live records of the first `known_bytes`: only the rest is scanned.
-absl::StatusOr<ContainerContents> ReadContainerAfter(FileSystem& fs, absl::string_view folder,
-                                                     const ContainerKey& key, SyncFirst sync,
-                                                     absl::Span<const ContainerRecord> known,
-                                                     uint64_t known_bytes);
+                                                const ContainerKey& key, SyncFirst sync,
+                                                absl::Span<const ContainerRecord> known = {},
+                                                uint64_t known_bytes = kContainerPrefixBytes);
 
 // Reads a range from the device instead of the page cache; fewer bytes only at the end of the file.
 // Where the file system allows it, the file's other pages stay cached.

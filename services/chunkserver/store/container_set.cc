@@ -19,7 +19,7 @@ constexpr size_t kMarkedTogetherMax = 64;
 
 }  // namespace
 
-ContainerSet::ContainerSet(FileSystem& fs, const ChunkStoreOptions& options, ChangeMarkers* markers)
+ContainerSet::ContainerSet(FileSystem& fs, const ChunkStoreOptions& options, ChangeMarkers& markers)
     : fs_(fs), options_(options), markers_(markers), rng_(options.packing.seed) {
   CHECK_LE(options.packing.chunk_bytes_max, kLargeChunkBytesMax);
   CHECK(options.packing.container_bytes > kContainerPrefixBytes &&
@@ -27,9 +27,8 @@ ContainerSet::ContainerSet(FileSystem& fs, const ChunkStoreOptions& options, Cha
 }
 
 absl::Status ContainerSet::Announce(uint64_t id) {
-  if (markers_ == nullptr) return absl::OkStatus();
-  RETURN_IF_ERROR(markers_->Mark({.container = true, .id = id}));
-  return markers_->Sync();
+  RETURN_IF_ERROR(markers_.Mark({.container = true, .id = id}));
+  return markers_.Sync();
 }
 
 void ContainerSet::NoteChangeLocked(uint32_t number) {
@@ -181,14 +180,6 @@ void ContainerSet::MarkAllDeleted(absl::Span<Marks> all) {
       if (!marks->outcome.ok()) Deactivate(marks->number);
     }
   }
-}
-
-absl::Status ContainerSet::MarkDeleted(uint32_t number, absl::Span<const ContainerRecord> records,
-                                       bool& changed) {
-  Marks marks{number, {records.begin(), records.end()}};
-  MarkAllDeleted(absl::MakeSpan(&marks, 1));
-  changed |= marks.changed;
-  return marks.outcome;
 }
 
 void ContainerSet::Release(uint32_t number, uint32_t length_bytes) {
@@ -645,11 +636,10 @@ absl::Status ContainerSet::CreateActive(Lane& lane) {
   net_written_bytes_ += static_cast<int64_t>(kContainerPrefixBytes);
   lane.active = Active{number, id, nullptr, kContainerPrefixBytes, {}, bytes_max};
   const auto create = [&]() -> absl::Status {
-    if (markers_ != nullptr) RETURN_IF_ERROR(markers_->Mark({.container = true, .id = id}));
+    RETURN_IF_ERROR(markers_.Mark({.container = true, .id = id}));
     ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs_.Open(staged, OpenMode::kCreate));
     // The marks are written as zeros, so that a delete needs no free space.
-    RETURN_IF_ERROR(file->WriteAt(
-        0, lane.large ? EncodeLargeContainerPrefix(KeyOf(id)) : EncodeContainerPrefix(KeyOf(id))));
+    RETURN_IF_ERROR(file->WriteAt(0, EncodeContainerPrefix(KeyOf(id), lane.large)));
     RETURN_IF_ERROR(file->Sync());
     RETURN_IF_ERROR(fs_.RenameExclusive(staged, path));
     RETURN_IF_ERROR(fs_.SyncDir(folder));

@@ -9,7 +9,6 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -39,8 +38,8 @@ namespace ballast::chunkserver {
 // and Reset. Errors are those of the file system; an unknown number is NOT_FOUND.
 class ContainerSet {
  public:
-  // The arguments outlive this. Without `markers`, changes are not announced.
-  ContainerSet(FileSystem& fs, const ChunkStoreOptions& options, ChangeMarkers* markers = nullptr);
+  // The arguments outlive this.
+  ContainerSet(FileSystem& fs, const ChunkStoreOptions& options, ChangeMarkers& markers);
 
   struct NewRecord {
     ChunkHandle handle;
@@ -79,14 +78,11 @@ class ContainerSet {
   // Entries for the containers that have changed since the last call, or for all.
   std::vector<IndexEntry> TakeEntries(bool all);
 
-  // Durable on success. `changed` is set once a mark may have been written.
-  absl::Status MarkDeleted(uint32_t number, absl::Span<const ContainerRecord> records,
-                           bool& changed);
-  // The same for several containers, which share one flush of the device.
+  // Marks records of several containers, which share one flush of the device. Durable on success.
   struct Marks {
     uint32_t number = 0;
     std::vector<ContainerRecord> records;
-    bool changed = false;
+    bool changed = false;  // a mark may have been written
     absl::Status outcome = {};
   };
   void MarkAllDeleted(absl::Span<Marks> all);
@@ -205,7 +201,7 @@ class ContainerSet {
 
   FileSystem& fs_;
   const ChunkStoreOptions& options_;
-  ChangeMarkers* const markers_;
+  ChangeMarkers& markers_;
   std::atomic<uint64_t> bytes_{0};
   std::atomic<int64_t> net_written_bytes_{0};
 

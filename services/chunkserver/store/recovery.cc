@@ -14,13 +14,13 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/types/error.h"
 #include "services/chunkserver/store/stored_index.h"
 
 namespace ballast::chunkserver {
 namespace {
 
 constexpr uint64_t kProblemsLogged = 20;
+constexpr size_t kPageChunks = 4096;
 // A store of this size is scanned in some milliseconds if it is cached or on an SSD.
 constexpr uint64_t kSmallStoreFiles = 2048;
 constexpr uint64_t kSmallStoreUnsealedBytes = MiB(16);
@@ -60,9 +60,7 @@ class SharedScan {
   void Finished(const absl::Status& status, const RecoveryReport& found) ABSL_LOCKS_EXCLUDED(mu_) {
     absl::MutexLock lock(&mu_);
     --running_;
-    if (status_.ok()) {
-      status_ = status;
-    }
+    status_.Update(status);
     report_.chunks += found.chunks;
     report_.corrupt += found.corrupt;
     report_.quarantined += found.quarantined;
@@ -78,9 +76,7 @@ class SharedScan {
     const auto idle = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return running_ == 0; };
     mu_.Await(absl::Condition(&idle));
     next_ = folders_.size();
-    if (!status_.ok()) {
-      return status_;
-    }
+    RETURN_IF_ERROR(status_);
     return report_;
   }
 
@@ -194,8 +190,7 @@ class Scan {
       Quarantine(path, name,
                  absl::StrCat("it is chunk ", header->handle.ToString(), " under a wrong name"));
     } else {
-      const bool damaged =
-          std::binary_search(shared_.damaged.begin(), shared_.damaged.end(), handle);
+      const bool damaged = std::ranges::binary_search(shared_.damaged, handle);
       report_.corrupt += damaged ? 1 : 0;
       Adopt(handle, header->handle,
             ReplicaFacts{.length_bytes = header->length_bytes,
@@ -397,24 +392,6 @@ absl::StatusOr<RecoveryReport> RecoverFromIndex(ChunkStore& store, const std::at
   return RecoverChunks(store, stop, helpers, post);
 }
 
-RecoveryReport RecoverChunk(ChunkStore& store, ChunkHandle handle) {
-  SharedScan shared(store, nullptr);
-  Scan scan(shared);
-  scan.ScanChunk(handle);
-  return scan.report();
-}
-
-namespace {
-
-constexpr size_t kPageChunks = 4096;
-
-}  // namespace
-
-void FolderAudit::Run(const std::atomic<bool>& stop) {
-  while (!Step(stop)) {
-  }
-}
-
 bool FolderAudit::Step(const std::atomic<bool>& stop) {
   const absl::Status status = stop.load() ? absl::CancelledError() : Advance(stop);
   if (status.ok() && pass_.phase != Phase::kDone) return false;
@@ -495,11 +472,11 @@ void FolderAudit::TakeSample() {
   const uint64_t samples = std::min<uint64_t>(count, kSampleMax);
   uint64_t position = 0;
   sample_.clear();
-  for (auto page = store_.List(ChunkHandle(0), kPageChunks); !page.empty();
-       page = store_.List(page.back().first, kPageChunks)) {
-    for (const auto& [handle, facts] : page) {
+  for (auto page = store_.ListChunks(ChunkHandle(0), kPageChunks); !page.empty();
+       page = store_.ListChunks(page.back().handle, kPageChunks)) {
+    for (const ChunkIndex::Chunk& chunk : page) {
       if (sample_.size() < samples && position++ == sample_.size() * count / samples) {
-        sample_.push_back(handle);
+        sample_.push_back(chunk.handle);
       }
     }
   }
@@ -542,7 +519,10 @@ void FolderAudit::SettleDifference() {
   const ChunkHandle handle = pass_.unknown.back();
   pass_.unknown.pop_back();
   if (left_alone_.contains(handle) || store_.Stat(handle).ok()) return;
-  const RecoveryReport report = RecoverChunk(store_, handle);
+  SharedScan shared(store_, nullptr);
+  Scan scan(shared);
+  scan.ScanChunk(handle);
+  const RecoveryReport& report = scan.report();
   pass_.found += report.chunks;
   if (report.unknown_version > 0 || report.quarantined > 0) {
     left_alone_.insert(handle);

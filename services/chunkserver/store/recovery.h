@@ -54,10 +54,6 @@ absl::StatusOr<RecoveryReport> RecoverFromIndex(ChunkStore& store, const std::at
                                                 size_t helpers = 0,
                                                 const std::function<void(Task)>& post = nullptr);
 
-// The same for the file of one chunk that turned up while the store serves. No chunk, nor anything
-// else, in the report: it is being written or deleted, or is gone again.
-RecoveryReport RecoverChunk(ChunkStore& store, ChunkHandle handle);
-
 // Compares the names in a store's folders with what the store believes to hold, again and again,
 // without reading a chunk: what is missing is not held any more, and reported so; what has turned
 // up is held, after its header was read. Containers that are known only from the stored index are read once.
@@ -68,11 +64,8 @@ class FolderAudit {
  public:
   explicit FolderAudit(ChunkStore& store) : store_(store) {}
 
-  // One comparison. `stop` ends it early, as does a lack of file descriptors; what was found until
-  // then is done.
-  void Run(const std::atomic<bool>& stop);
-
   // The next step of a comparison, which reads one directory or file. True if it was the last.
+  // `stop` ends it early, as does a lack of file descriptors; what was found until then is done.
   bool Step(const std::atomic<bool>& stop);
 
   // Abandons the comparison under way.

@@ -50,22 +50,6 @@ int IdentityFormatOf(absl::string_view content) {
   return format;
 }
 
-absl::Status RaiseIdentityFormat(FileSystem& fs, const std::string& folder, int format) {
-  const std::string path = IdentityPath(folder);
-  ASSIGN_OR_RETURN(const std::string content, ReadFile(fs, path, kSmallFileBytesMax));
-  const int present = IdentityFormatOf(content);
-  if (present >= format) {
-    return fs.SyncDir(folder);  // an earlier attempt may have failed after its rename
-  }
-  ASSIGN_OR_RETURN(const std::vector<std::string> lines,
-                   UnsealText(path, IdentityTitle(present), content));
-  std::string body = IdentityTitle(format);
-  for (const std::string& line : lines) {
-    absl::StrAppend(&body, line, "\n");
-  }
-  return WriteFileAtomically(fs, path, SealText(body));
-}
-
 // OK if the folder holds nothing but what an interrupted format can have left.
 absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
   static constexpr std::array<absl::string_view, 8> kOwn = {
@@ -76,7 +60,7 @@ absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
     if (name == "identity") {
       return absl::AlreadyExistsError(absl::StrCat(folder, " is already formatted"));
     }
-    if (std::find(kOwn.begin(), kOwn.end(), name) == kOwn.end() && name != kClosedMarker &&
+    if (!std::ranges::contains(kOwn, absl::string_view(name)) && name != kClosedMarker &&
         !absl::StartsWith(name, "identity.")) {
       return absl::FailedPreconditionError(
           absl::StrCat(folder, " is not empty: it contains ", name));
@@ -123,7 +107,19 @@ absl::Status FormatFolder(FileSystem& fs, const std::string& folder, absl::strin
 
 absl::Status RaiseDirectoryFormat(FileSystem& fs, const std::string& folder,
                                   DirectoryFormat format) {
-  return RaiseIdentityFormat(fs, folder, std::to_underlying(format));
+  const std::string path = IdentityPath(folder);
+  ASSIGN_OR_RETURN(const std::string content, ReadFile(fs, path, kSmallFileBytesMax));
+  const int present = IdentityFormatOf(content);
+  if (present >= std::to_underlying(format)) {
+    return fs.SyncDir(folder);  // an earlier attempt may have failed after its rename
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> lines,
+                   UnsealText(path, IdentityTitle(present), content));
+  std::string body = IdentityTitle(std::to_underlying(format));
+  for (const std::string& line : lines) {
+    absl::StrAppend(&body, line, "\n");
+  }
+  return WriteFileAtomically(fs, path, SealText(body));
 }
 
 absl::StatusOr<std::unique_ptr<ServerIdentity>> ServerIdentity::Open(FileSystem& fs,

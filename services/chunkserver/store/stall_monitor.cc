@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/status_macros.h"
+#include "common/env/files/forwarding_file_system.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -53,32 +54,19 @@ class WatchedFile final : public File {
   const std::unique_ptr<File> file_;
 };
 
-class WatchedFileSystem final : public FileSystem {
+class WatchedFileSystem final : public ForwardingFileSystem<WatchedFileSystem> {
  public:
   WatchedFileSystem(std::shared_ptr<StallMonitor> monitor, FileSystem& fs)
       : monitor_(std::move(monitor)), fs_(fs) {}
 
+  template <typename Method, typename... Arguments>
+  auto Call(Method method, const Arguments&... arguments) {
+    return Counted(*monitor_, fs_, method, arguments...);
+  }
+
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
-    ASSIGN_OR_RETURN(auto file, Counted(*monitor_, fs_, &FileSystem::Open, path, mode));
+    ASSIGN_OR_RETURN(auto file, Call(&FileSystem::Open, path, mode));
     return std::make_unique<WatchedFile>(monitor_, std::move(file));
-  }
-  absl::Status Rename(const std::string& from, const std::string& to) override {
-    return Counted(*monitor_, fs_, &FileSystem::Rename, from, to);
-  }
-  absl::Status RenameExclusive(const std::string& from, const std::string& to) override {
-    return Counted(*monitor_, fs_, &FileSystem::RenameExclusive, from, to);
-  }
-  absl::Status Link(const std::string& from, const std::string& to) override {
-    return Counted(*monitor_, fs_, &FileSystem::Link, from, to);
-  }
-  absl::Status Remove(const std::string& path) override {
-    return Counted(*monitor_, fs_, &FileSystem::Remove, path);
-  }
-  absl::Status CreateDir(const std::string& path) override {
-    return Counted(*monitor_, fs_, &FileSystem::CreateDir, path);
-  }
-  absl::Status SyncDir(const std::string& path) override {
-    return Counted(*monitor_, fs_, &FileSystem::SyncDir, path);
   }
   // Not counted: listing a large directory takes long on a healthy disk, and the rest is mostly cached.
   absl::StatusOr<std::vector<std::string>> List(const std::string& path) override {

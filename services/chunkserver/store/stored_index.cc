@@ -24,6 +24,9 @@ constexpr uint64_t kIndexSlackBytes = KiB(256);
 // A store with more containers starts from its index, and the audit then finds what is missing.
 constexpr size_t kContainersCheckedMax = 64;
 
+constexpr absl::string_view kFileMarkerPrefix = "file.";
+constexpr absl::string_view kContainerMarkerPrefix = "container.";
+
 void AddEntries(const ChunkIndex& index, const ChunkIndex::Chunk& chunk,
                 std::vector<IndexEntry>& entries) {
   entries.emplace_back(chunk);
@@ -140,8 +143,7 @@ absl::Status StoredIndex::Install(IndexContents index, absl::Span<const ChunkHan
     } else if (place.packed()) {
       store_.containers_->Retain(place.container, facts.length_bytes);
       if (changed.contains(place.container)) {
-        known[place.container].push_back(
-            {handle, place.offset_bytes, facts.length_bytes, facts.crc32c});
+        known[place.container].push_back(RecordOf(chunk));
       }
     }
     return true;
@@ -178,7 +180,7 @@ void StoredIndex::RefreshContainers(const std::map<uint32_t, IndexedContainer>& 
   std::set<uint32_t> lost;
   for (const auto& [number, container] : changed) {
     const auto records = known.find(number);
-    auto contents = ReadContainerAfter(
+    auto contents = ReadContainer(
         store_.fs_, folder, {store_.cluster_id(), container.id}, SyncFirst::kYes,
         records == known.end() ? absl::Span<const ContainerRecord>() : records->second,
         container.file_bytes);
@@ -320,13 +322,6 @@ absl::Status StoredIndex::AppendChanges(std::vector<IndexEntry> containers) {
   if (size > file_bytes_) RETURN_IF_ERROR(file->Truncate(file_bytes_));  // a torn frame
   return WriteFrames(*file, entries, /*sync=*/true, file_bytes_);
 }
-
-namespace {
-
-constexpr absl::string_view kFileMarkerPrefix = "file.";
-constexpr absl::string_view kContainerMarkerPrefix = "container.";
-
-}  // namespace
 
 std::string IndexPath(absl::string_view folder) { return JoinPath(folder, "index"); }
 

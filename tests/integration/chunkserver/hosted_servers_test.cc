@@ -170,8 +170,8 @@ TEST_F(HostedServersTest, CarriesOutCommandsOfTheServerTheyAreFor) {
   CommandResults results;
   ASSERT_OK(servers_->Execute(a_, {Delete(1, kHandle, 5)}, results.Sink()));
   EXPECT_EQ(results.Await(1)[0].code(), 0u);
-  EXPECT_TRUE(servers_->store(a_)->List(ChunkHandle(0), 10).empty());
-  EXPECT_EQ(servers_->store(b_)->List(ChunkHandle(0), 10).size(), 1u);
+  EXPECT_TRUE(servers_->store(a_)->ListChunks(ChunkHandle(0), 10).empty());
+  EXPECT_EQ(servers_->store(b_)->ListChunks(ChunkHandle(0), 10).size(), 1u);
   // A deposed master's; a's fences are not b's.
   ASSERT_OK(servers_->Execute(a_, {Delete(2, kHandle, 4)}, results.Sink()));
   EXPECT_EQ(results.Await(2)[1].reason(), v1::REASON_STALE_FENCE);

@@ -34,7 +34,9 @@ void ContainerView::Refresh() {
     if (!file.has_value()) continue;
     const chunkserver::ContainerKey key{
         cluster_id_, chunkserver::ParseContainerName(path.substr(prefix_.size())).value()};
-    for (const auto& [record, damaged] : chunkserver::ScanContainer(key, *file).records) {
+    constexpr uint64_t kBegin = chunkserver::kContainerPrefixBytes;
+    const auto scan = chunkserver::ScanContainer(key, absl::ClippedSubstr(*file, kBegin), kBegin);
+    for (const auto& [record, damaged] : scan.records) {
       if (chunkserver::IsMarkedDeleted(key, record, *file)) continue;
       changed_.insert(record.handle);
       containers_[path][record.handle].push_back(

@@ -2,6 +2,7 @@
 #include "services/chunkserver/control/copies/chunk_copier.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,6 +29,7 @@ bool MayBatch(const CopyOrder& order) {
   return order.derivation.has_value() ? IsBundlePiece(order) : !order.source_handle.has_value();
 }
 
+// The output of an assembler as a source for a copy: fragment `index` of `profile`, from its start.
 // Its events run on the blocking pool. One piece of work is active at a time.
 class FragmentStream final : public SourceStream,
                              public std::enable_shared_from_this<FragmentStream> {
@@ -83,10 +85,8 @@ class FragmentStream final : public SourceStream,
   }
 
   void Deliver(const std::shared_ptr<char[]>& data, uint64_t bytes) {
-    SourceMessage message{offset_, {}, {absl::string_view(data.get(), bytes)}, data};
-    for (uint64_t at = 0; at < bytes; at += kBlockBytes) {
-      message.blocks.push_back(ComputeCrc32c(message.pieces.front().substr(at, kBlockBytes)));
-    }
+    const absl::string_view piece(data.get(), bytes);
+    SourceMessage message{offset_, ComputeBlocks(piece), {piece}, data};
     offset_ += bytes;
     events_.on_message(std::move(message));
   }
@@ -106,15 +106,6 @@ class FragmentStream final : public SourceStream,
   bool ended_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status failure_ ABSL_GUARDED_BY(mu_);
 };
-
-// The output of an assembler as a source for a copy: fragment `index` of `profile`, from its start.
-std::shared_ptr<SourceStream> StreamFragment(std::shared_ptr<StripeAssembler> assembler,
-                                             ErasureProfile profile, uint32_t index,
-                                             uint64_t message_bytes, PostBlocking post_blocking,
-                                             SourceEvents events) {
-  return std::make_shared<FragmentStream>(std::move(assembler), profile, index, message_bytes,
-                                          std::move(post_blocking), std::move(events));
-}
 
 template <typename Parts>
 bool HasRemoteReplica(const Parts& parts, const ChunkSources& sources) {
@@ -163,13 +154,13 @@ std::shared_ptr<SourceStream> StreamDerivation(ChunkCopier& copier, const CopyOr
                                             .recomputes_parity = derivation.is_new(),
                                             .checks_parity = derivation.check_only()};
   if (derivation.has_bundle()) {
-    return StreamFragment(
-        copier.Assemble(DescribeMissingPiece(derivation.bundle(), derivation.index()), options), {},
-        0, message_bytes, post_blocking, std::move(events));
+    return std::make_shared<FragmentStream>(
+        copier.Assemble(DescribeMissingPiece(derivation.bundle(), derivation.index()), options),
+        ErasureProfile(), 0, message_bytes, post_blocking, std::move(events));
   }
-  return StreamFragment(copier.Assemble(derivation.source(), options),
-                        ErasureProfile::Of(derivation), derivation.index(), message_bytes,
-                        post_blocking, std::move(events));
+  return std::make_shared<FragmentStream>(copier.Assemble(derivation.source(), options),
+                                          ErasureProfile::Of(derivation), derivation.index(),
+                                          message_bytes, post_blocking, std::move(events));
 }
 
 }  // namespace
@@ -279,11 +270,6 @@ size_t ChunkCopier::running() {
   return tasks_.size();
 }
 
-void ChunkCopier::Ended(const std::shared_ptr<CopyTask>& task) {
-  absl::MutexLock lock(&mu_);
-  tasks_.erase(task);
-}
-
 namespace {
 
 // Gates with limits below about 20 MB/s ask for shorter pieces than this.
@@ -330,21 +316,11 @@ void CopyTask::Cancel() {
   }
 }
 
-// --- what can be done now
-// --------------------------------------------------------------------------
+// --- what can be done now ------------------------------------------------------------------------
 
 bool CopyTask::HasWorkLocked() const {
-  switch (phase_) {
-    case Phase::kOpening:
-    case Phase::kEnding:
-      return true;
-    case Phase::kReceiving:
-      return ended_ || (failure_.ok() && !queue_.empty());
-    case Phase::kStoring:
-    case Phase::kEnded:
-      break;
-  }
-  return false;
+  if (phase_ == Phase::kReceiving) return ended_ || (failure_.ok() && !queue_.empty());
+  return phase_ == Phase::kOpening || phase_ == Phase::kEnding;
 }
 
 void CopyTask::KickLocked() {
@@ -408,10 +384,6 @@ void CopyTask::MaybeReadLocked() {
     }
     credit_bytes_ += asked_bytes_;
   }
-  ReadLocked();
-}
-
-void CopyTask::ReadLocked() {
   reading_ = true;
   reading_since_ = copier_.clock_.SteadyNow();
   stream_->Next();
@@ -430,18 +402,14 @@ void CopyTask::FailSourceLocked(const absl::Status& why) {
 }
 
 void CopyTask::DropTimerAndTicketLocked() {
-  if (stall_timer_.has_value()) {
-    copier_.executor_.Cancel(*stall_timer_);
-    stall_timer_.reset();
-  }
+  CancelTimer(copier_.executor_, stall_timer_);
   if (ticket_.has_value()) {
     order_.gate->Cancel(*ticket_);
     ticket_.reset();
   }
 }
 
-// --- events
-// ----------------------------------------------------------------------------------------
+// --- events --------------------------------------------------------------------------------------
 
 void CopyTask::OnMessage(uint64_t attempt, SourceMessage message) {
   absl::MutexLock lock(&mu_);
@@ -511,8 +479,7 @@ void CopyTask::OnStallTimer(uint64_t attempt) {
   ArmStallTimerLocked(patience - waited);
 }
 
-// --- disk pool
-// -------------------------------------------------------------------------------------
+// --- disk pool -----------------------------------------------------------------------------------
 
 // False: the chunk is here already. True: writer_ is ready, or a trial run is to be made.
 absl::StatusOr<bool> CopyTask::Reserve() {
@@ -581,13 +548,8 @@ void CopyTask::OpenSource() {
   reading_ = false;
   ended_ = false;
   failure_ = absl::OkStatus();
-  SourceEvents events;
-  events.on_message = [self = shared_from_this(), attempt = attempt_](SourceMessage message) {
-    self->OnMessage(attempt, std::move(message));
-  };
-  events.on_end = [self = shared_from_this(), attempt = attempt_](const absl::Status& status) {
-    self->OnEnd(attempt, status);
-  };
+  SourceEvents events{std::bind_front(&CopyTask::OnMessage, shared_from_this(), attempt_),
+                      std::bind_front(&CopyTask::OnEnd, shared_from_this(), attempt_)};
   // Its events wait for mu_, so that stream_ is set before the first.
   stream_ = OpenStream(*next, message_bytes_, std::move(events));
   ArmStallTimerLocked(copier_.options_.stall_timeout);
@@ -755,7 +717,9 @@ void CopyTask::End() {
   }
   ChunkCopier::OnDone on_done = std::move(on_done_);
   on_done(result_);
-  copier_.Ended(shared_from_this());
+  const std::shared_ptr<CopyTask> self = shared_from_this();
+  absl::MutexLock lock(&copier_.mu_);
+  copier_.tasks_.erase(self);
 }
 
 }  // namespace ballast::chunkserver

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -108,7 +107,6 @@ class ChunkCopier {
 
  private:
   friend class CopyTask;
-  void Ended(const std::shared_ptr<CopyTask>& task) ABSL_LOCKS_EXCLUDED(mu_);
 
   ChunkStore& store_;
   const PostBlocking post_blocking_;
@@ -173,7 +171,6 @@ class CopyTask final : public std::enable_shared_from_this<CopyTask> {
   bool HasWorkLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void KickLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void MaybeReadLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void ReadLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FailSourceLocked(const absl::Status& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ArmStallTimerLocked(absl::Duration wait) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void DropTimerAndTicketLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

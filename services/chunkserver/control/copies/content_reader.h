@@ -3,7 +3,6 @@
 
 #include <memory>
 #include <optional>
-#include <string>
 
 #include "common/types/chunks/compressed_chunk.h"
 #include "services/chunkserver/control/copies/chunk_copier.h"

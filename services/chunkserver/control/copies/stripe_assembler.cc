@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -40,10 +41,6 @@ std::vector<Done> SplitDone(size_t count, Done done) {
     };
   }
   return parts;
-}
-
-std::unique_ptr<char[]> Uninitialized(uint64_t bytes) {
-  return std::unique_ptr<char[]>(new char[bytes]);
 }
 
 // Dozens of derivations of such pieces run at once. Each reads its inputs in turn, so that together they stay
@@ -164,9 +161,7 @@ class BundleAssembler final : public std::enable_shared_from_this<BundleAssemble
                             .stored_only = true};
       fetches.push_back(std::make_shared<RangeFetch>(
           sources_, post_blocking_, std::move(request), &inputs_[i].data,
-          [self = shared_from_this(), i](const absl::Status& status) {
-            self->OnFetched(i, status);
-          }));
+          std::bind_front(&BundleAssembler::OnFetched, shared_from_this(), i)));
     }
     absl::ReleasableMutexLock lock(&mu_);
     fetches_.assign(fetches.begin(), fetches.end());
@@ -226,7 +221,7 @@ struct StripeAssembler::Trial {
   Done done;  // its status means nothing
   uint64_t offset = 0;
   Crc32c crc32c = {};
-  std::unique_ptr<char[]> out = Uninitialized(kStepBytes);
+  std::unique_ptr<char[]> out = std::make_unique_for_overwrite<char[]>(kStepBytes);
 };
 
 StripeAssembler::StripeAssembler(v1::Stripe stripe, const Options& options, ChunkSources& sources,
@@ -270,7 +265,7 @@ void StripeAssembler::Read(ErasureProfile profile, uint32_t index, uint64_t offs
 void StripeAssembler::Encode(const StripeGeometry& target, const Extent& parity, char* out,
                              Done done) {
   const uint32_t count = target.profile.data;
-  std::unique_ptr<char[]> data = Uninitialized(count * parity.bytes);
+  std::unique_ptr<char[]> data = std::make_unique_for_overwrite<char[]>(count * parity.bytes);
   char* const first = data.get();
   std::vector<Done> parts =
       SplitDone(count, [data = std::move(data), count, parity, out,
@@ -408,7 +403,7 @@ void StripeAssembler::DecodeFrom(const Inputs& inputs, const Extent& extent, cha
     if (geometry_.StoredBytes(input.index, input.offset, input.bytes) == input.bytes) {
       Fetch(input, &range, std::move(parts[i]));
     } else {
-      const std::shared_ptr<char[]> padded = Uninitialized(input.bytes);
+      const std::shared_ptr<char[]> padded = std::make_unique_for_overwrite<char[]>(input.bytes);
       range = {padded, padded.get()};
       Fetch(input, padded.get(), std::move(parts[i]));
     }
@@ -463,11 +458,8 @@ RangeFetch::RangeFetch(ChunkSources& sources, const PostBlocking& post_blocking,
       done_(std::move(done)) {}
 
 void RangeFetch::Start() {
-  SourceEvents events;
-  events.on_message = [self = shared_from_this()](SourceMessage message) {
-    self->OnMessage(std::move(message));
-  };
-  events.on_end = [self = shared_from_this()](const absl::Status& status) { self->OnEnd(status); };
+  SourceEvents events{std::bind_front(&RangeFetch::OnMessage, shared_from_this()),
+                      std::bind_front(&RangeFetch::OnEnd, shared_from_this())};
   absl::MutexLock lock(&mu_);
   stream_ = sources_.Open(request_, std::move(events));
   on_idle_connection_ = stream_->on_idle_connection();

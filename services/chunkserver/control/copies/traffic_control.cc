@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/env/sockets/tcp_socket.h"
 #include "common/types/limits.h"
+#include "services/chunkserver/control/post_gate.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -60,6 +61,8 @@ uint64_t ShareOf(uint64_t total_bytes_per_second, uint32_t share_ppm) {
   return std::max<uint64_t>(total_bytes_per_second * share / kWholePpm, 1);
 }
 
+using Gates = std::vector<std::shared_ptr<TrafficGate>>;
+
 // Several gates one after the other, for bytes that are under several limits: they pass when all
 // gates have let them.
 //
@@ -72,10 +75,7 @@ uint64_t ShareOf(uint64_t total_bytes_per_second, uint32_t share_ppm) {
 class GateChain final : public TrafficGate, public std::enable_shared_from_this<GateChain> {
  public:
   // Requires at least one gate.
-  static std::shared_ptr<GateChain> Make(std::vector<std::shared_ptr<TrafficGate>> gates) {
-    CHECK(!gates.empty());
-    return std::shared_ptr<GateChain>(new GateChain(std::move(gates)));
-  }
+  explicit GateChain(Gates gates) : gates_(std::move(gates)) { CHECK(!gates_.empty()); }
 
   uint64_t PieceBytes() const override {
     uint64_t bytes = gates_.front()->PieceBytes();
@@ -88,8 +88,7 @@ class GateChain final : public TrafficGate, public std::enable_shared_from_this<
   std::optional<Ticket> Ask(uint64_t bytes, Task granted) override ABSL_LOCKS_EXCLUDED(mu_) {
     absl::MutexLock lock(&mu_);
     const Ticket ticket = next_ticket_++;
-    Waiting waiting;
-    waiting.bytes = bytes;
+    Waiting waiting{.bytes = bytes};
     if (PassLocked(ticket, waiting)) {
       return std::nullopt;
     }
@@ -116,8 +115,6 @@ class GateChain final : public TrafficGate, public std::enable_shared_from_this<
     size_t at = 0;  // the gate at which it waits
     Ticket ticket = 0;
   };
-
-  explicit GateChain(std::vector<std::shared_ptr<TrafficGate>> gates) : gates_(std::move(gates)) {}
 
   // Asks the gates from waiting.at on; true once all have let it through.
   bool PassLocked(Ticket ticket, Waiting& waiting) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
@@ -154,7 +151,7 @@ class GateChain final : public TrafficGate, public std::enable_shared_from_this<
     granted();
   }
 
-  const std::vector<std::shared_ptr<TrafficGate>> gates_;
+  const Gates gates_;
   absl::Mutex mu_;  // taken before those of the gates
   Ticket next_ticket_ ABSL_GUARDED_BY(mu_) = 1;
   std::map<Ticket, Waiting> waiting_ ABSL_GUARDED_BY(mu_);
@@ -320,11 +317,12 @@ std::shared_ptr<TrafficGate> TrafficControl::GateForCopy(v1::TrafficClass traffi
   DropEndedLocked();
   auto own = BandwidthGate::Make(executor_, clock_, ShareOf(limits_[index].total, total_share_ppm));
   copies_.push_back(CopyGate{.traffic = index, .share_ppm = total_share_ppm, .gate = own});
-  if (index == kRepair && !deferrable) {
-    return GateChain::Make({std::move(own), gates_[index].receive});
+  Gates chain = {std::move(own)};
+  if (index != kRepair || deferrable) {
+    chain.push_back(std::make_shared<CopyCostGate>(gates_[index].yield));
   }
-  return GateChain::Make(
-      {std::move(own), std::make_shared<CopyCostGate>(gates_[index].yield), gates_[index].receive});
+  chain.push_back(gates_[index].receive);
+  return std::make_shared<GateChain>(std::move(chain));
 }
 
 void TrafficControl::DropEndedLocked() {
@@ -342,16 +340,8 @@ void BandwidthGate::SetRate(uint64_t bytes_per_second) {
     return;
   }
   limiter_.SetRate(clock_.SteadyNow(), bytes_per_second);
-  if (pump_timer_.has_value()) {
-    executor_.Cancel(*pump_timer_);
-    pump_timer_.reset();
-  }
+  CancelTimer(executor_, pump_timer_);
   SchedulePumpLocked();
-}
-
-uint64_t BandwidthGate::bytes_per_second() const {
-  absl::MutexLock lock(&mu_);
-  return limiter_.bytes_per_second();
 }
 
 uint64_t BandwidthGate::PieceBytes() const {

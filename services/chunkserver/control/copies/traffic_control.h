@@ -54,7 +54,6 @@ class BandwidthGate final : public TrafficGate, public std::enable_shared_from_t
 
   // Holds from now on, for those who wait, too.
   void SetRate(uint64_t bytes_per_second) ABSL_LOCKS_EXCLUDED(mu_);
-  uint64_t bytes_per_second() const ABSL_LOCKS_EXCLUDED(mu_);
   // All that was ever granted.
   uint64_t granted_bytes() const { return granted_bytes_.load(std::memory_order_relaxed); }
 
@@ -111,10 +110,7 @@ class TrafficControl {
   // cluster (0: all of it), and the class's limit here. Null: no limit. `deferrable`: as in
   // Command.Replicate.
   std::shared_ptr<TrafficGate> GateForCopy(v1::TrafficClass traffic, uint32_t total_share_ppm,
-                                           bool deferrable) ABSL_LOCKS_EXCLUDED(mu_);
-  std::shared_ptr<TrafficGate> GateForCopy(v1::TrafficClass traffic, uint32_t total_share_ppm) {
-    return GateForCopy(traffic, total_share_ppm, /*deferrable=*/false);
-  }
+                                           bool deferrable = false) ABSL_LOCKS_EXCLUDED(mu_);
 
   // --- clients first ---
   // Begins to back off. `other_bytes`: what other background work of this server has moved so far;

@@ -68,7 +68,8 @@ class ScrubberTest : public ::testing::Test {
   }
   std::set<ChunkHandle> InState(ReplicaState state) {
     std::set<ChunkHandle> out;
-    for (const auto& [handle, facts] : store_->List(ChunkHandle(0), 100000)) {
+    for (const auto& [handle, facts, place, verified_s] :
+         store_->ListChunks(ChunkHandle(0), 100000)) {
       if (facts.state == state) {
         out.insert(handle);
       }
@@ -103,7 +104,7 @@ TEST_F(ScrubberTest, EveryChunkIsVerifiedWithinThePeriodWhateverTheWallClockDoes
       world_.JumpWallClock(absl::Hours(24 * 365) * (hour % 2 == 0 ? 1 : -1));
       world_.RunFor(absl::Hours(1));
       const double now_s = absl::ToDoubleSeconds(world_.SteadyNow() - started_);
-      for (const auto& chunk : store_->ListVerifications(ChunkHandle(0), 100000)) {
+      for (const auto& chunk : store_->ListChunks(ChunkHandle(0), 100000)) {
         EXPECT_LE(now_s - chunk.verified_s, absl::ToDoubleSeconds(period));
       }
     }

@@ -31,10 +31,15 @@ struct ContainerBytes {
   std::vector<ContainerRecord> records;
 };
 
+ContainerScan ScanFile(const ContainerKey& key, absl::string_view file) {
+  return ScanContainer(key, absl::ClippedSubstr(file, kContainerPrefixBytes),
+                       kContainerPrefixBytes);
+}
+
 // The sequence of each record, negative if it is damaged.
 std::vector<int> Scanned(absl::string_view file, const ContainerKey& key = kKey) {
   std::vector<int> found;
-  for (const auto& [record, damaged] : ScanContainer(key, file).records) {
+  for (const auto& [record, damaged] : ScanFile(key, file).records) {
     found.push_back(static_cast<int>(record.handle.sequence()) * (damaged ? -1 : 1));
   }
   return found;
@@ -69,7 +74,7 @@ TEST(ContainerFormatTest, DamageBeforeACommitRecordIsNotATornTail) {
   EXPECT_THAT(Scanned(bytes.file), ElementsAre(1, -2, 4));
   bytes.Commit();
   EXPECT_THAT(Scanned(bytes.file), ElementsAre(1, -2, -3, 4));
-  EXPECT_EQ(ScanContainer(kKey, bytes.file).unidentified_bytes, 0u);
+  EXPECT_EQ(ScanFile(kKey, bytes.file).unidentified_bytes, 0u);
 }
 
 TEST(ContainerFormatTest, AnyDamagedHeaderByteLosesOnlyItsRecord) {
@@ -80,7 +85,7 @@ TEST(ContainerFormatTest, AnyDamagedHeaderByteLosesOnlyItsRecord) {
     std::string file = bytes.file;
     file[bytes.records[1].offset_bytes + at] ^= 0x10;
     EXPECT_THAT(Scanned(file), ElementsAre(1, 3)) << at;
-    EXPECT_EQ(ScanContainer(kKey, file).unidentified_bytes, RecordBytes(3000));
+    EXPECT_EQ(ScanFile(kKey, file).unidentified_bytes, RecordBytes(3000));
   }
 }
 

@@ -564,12 +564,12 @@ TEST_F(ChunkStoreTest, ListsItsChunksInPages) {
   std::vector<ChunkHandle> listed;
   ChunkHandle last(0);
   while (true) {
-    const auto page = store_->List(last, 2);
+    const auto page = store_->ListChunks(last, 2);
     if (page.empty()) {
       break;
     }
     EXPECT_LE(page.size(), 2u);
-    for (const auto& [handle, facts] : page) {
+    for (const auto& [handle, facts, place, verified_s] : page) {
       EXPECT_LT(last, handle);
       EXPECT_EQ(facts.length_bytes, 1u);
       last = handle;

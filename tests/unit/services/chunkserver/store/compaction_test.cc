@@ -250,7 +250,7 @@ TEST(DuplicateChunkTest, AFailedReadDoesNotDiscardTheOnlyIntactCopy) {
       if (restart || !started.ok()) {
         ASSERT_OK(disk.Start());
       } else {
-        FolderAudit(*disk.store).Run(std::atomic<bool>(false));
+        RunAudit(*disk.store);
       }
       disk.ExpectExactly();
       ASSERT_OK(disk.Start());  // finds a file that the first start could not open
@@ -318,7 +318,7 @@ TEST_F(CompactionTest, ReadsWritesDeletesAndAuditsRunDuringIt) {
     }
   });
   threads.emplace_back([&] {
-    while (writers > 0) FolderAudit(*store).Run(std::atomic<bool>(false));
+    while (writers > 0) RunAudit(*store);
   });
   while (writers > 0) EXPECT_OK(compaction->Step(now = now + absl::Hours(2)));
   for (std::thread& thread : threads) thread.join();
@@ -377,7 +377,8 @@ TEST(PackedCrashTest, AcknowledgedWritesAndDeletesSurviveACrashAtEveryStep) {
       Interrupt(disk, rng.Below(3), rng);
       ASSERT_OK(disk.Start());
       disk.ExpectReadable();
-      for (const auto& [handle, facts] : disk.store->List(ChunkHandle(0), 100)) {
+      for (const auto& [handle, facts, place, verified_s] :
+           disk.store->ListChunks(ChunkHandle(0), 100)) {
         EXPECT_FALSE(deleted.contains(handle.sequence())) << handle;
         EXPECT_OK(disk.store->Verify(handle)) << "a torn write is not a damaged chunk";
       }
@@ -386,7 +387,8 @@ TEST(PackedCrashTest, AcknowledgedWritesAndDeletesSurviveACrashAtEveryStep) {
         disk.ExpectReadable();
       }
       // No second copy may be left that could return after a delete.
-      for (const auto& [handle, facts] : disk.store->List(ChunkHandle(0), 100)) {
+      for (const auto& [handle, facts, place, verified_s] :
+           disk.store->ListChunks(ChunkHandle(0), 100)) {
         ASSERT_OK(disk.Delete(handle.sequence()));
       }
       disk.fs.Crash(&rng);

@@ -88,7 +88,8 @@ bool CrashWithFourLanes(uint64_t step, uint64_t variant) {
   disk.fs.Crash(variant < 2 ? nullptr : &rng);
   EXPECT_OK(disk.Restart());
   disk.ExpectReadable();
-  for (const auto& [handle, facts] : disk.store->List(ChunkHandle(0), 100)) {
+  for (const auto& [handle, facts, place, verified_s] :
+       disk.store->ListChunks(ChunkHandle(0), 100)) {
     EXPECT_FALSE(disk.deleted.contains(handle.sequence())) << handle;
     EXPECT_OK(disk.Delete(handle.sequence()));
   }

@@ -171,7 +171,8 @@ bool CrashDuringBatch(uint64_t step, uint64_t seed) {
   disk.fs.Crash(seed < 2 ? nullptr : &rng);
   EXPECT_OK(disk.Restart());
   disk.ExpectReadable();
-  for (const auto& [handle, facts] : disk.store->List(ChunkHandle(0), 100)) {
+  for (const auto& [handle, facts, place, verified_s] :
+       disk.store->ListChunks(ChunkHandle(0), 100)) {
     EXPECT_FALSE(absl::c_linear_search(acknowledged, handle.sequence())) << handle;
     EXPECT_OK(disk.store->Verify(handle));
   }

@@ -110,7 +110,7 @@ TEST_F(HolesTest, ACopyWithoutHolesGetsThemBack) {
     ASSERT_OK(WriteFileAtomically(disk_, path, *ReadFile(disk_, path)));
   }
   ASSERT_OK(StartOn(disk_, /*from_index=*/true));
-  FolderAudit(*store).Run(std::atomic<bool>(false));
+  RunAudit(*store);
   EXPECT_GT(store->Usage().chunk_bytes, 2 * before);
   ASSERT_OK(Compact());
   EXPECT_EQ(Containers(), containers_);
@@ -221,7 +221,8 @@ bool CrashWhilePunching(uint64_t step, uint64_t seed, uint64_t& punches) {
   disk.fs.Crash(&rng);
   EXPECT_OK(disk.StartOn(disk.fs, rng.OneIn(2)));
   disk.ExpectReadable();
-  for (const auto& [handle, facts] : disk.store->List(ChunkHandle(0), 100)) {
+  for (const auto& [handle, facts, place, verified_s] :
+       disk.store->ListChunks(ChunkHandle(0), 100)) {
     EXPECT_FALSE(deleted.contains(handle.sequence())) << handle;
     EXPECT_OK(disk.store->Verify(handle)) << handle;
   }

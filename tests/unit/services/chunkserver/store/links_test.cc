@@ -85,7 +85,7 @@ TEST(LinksTest, AStartFindsLinksByTheirMarkersTheIndexAndAScan) {
   check("an appended index");
   ASSERT_OK(disk.Start());
   check("a scan");
-  FolderAudit(*disk.store).Run(std::atomic<bool>(false));
+  RunAudit(*disk.store);
   check("an audit");
   ASSERT_OK(disk.store->stored_index().Save());
   ASSERT_OK(disk.StartFromIndex());
@@ -171,7 +171,7 @@ TEST(LinksTest, ALinkIsAsLongUnverifiedAsItsSource) {
   ASSERT_OK(disk.Put(1, kLinkedBytes));
   disk.store->SetVerificationClock(9000);
   ASSERT_OK(disk.Link(1, 2));
-  EXPECT_EQ(disk.store->ListVerifications(LinkingStore::Handle(1), 1).at(0).verified_s, 100u);
+  EXPECT_EQ(disk.store->ListChunks(LinkingStore::Handle(1), 1).at(0).verified_s, 100u);
 }
 
 TEST(LinksTest, EachLinkIsRefusedAlone) {

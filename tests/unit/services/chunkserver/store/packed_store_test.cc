@@ -27,7 +27,7 @@ class PackedStoreTest : public ::testing::Test, public PackedStore {
     fs.Crash(nullptr);
     ASSERT_OK(Start());
   }
-  void Audit() { FolderAudit(*store).Run(std::atomic<bool>(false)); }
+  void Audit() { RunAudit(*store); }
 };
 
 TEST_F(PackedStoreTest, PacksByTheActualLengthWhateverTheHint) {

@@ -281,24 +281,24 @@ TEST_F(RecoveryScanTest, AnAuditFindsWhatIsMissingAndWhatHasTurnedUp) {
   Scan();
   const std::atomic<bool> stop{false};
   FolderAudit audit(*store_);
-  audit.Run(stop);
+  RunAudit(audit, stop);
   EXPECT_EQ(store_->Usage().chunk_count, 2u);
   EXPECT_THAT(audit.sample(), ::testing::UnorderedElementsAre(kGood, kBad));
   const std::string content = *ReadFile(fs_, path_);
   ASSERT_OK(fs_.Remove(path_));
-  audit.Run(stop);
+  RunAudit(audit, stop);
   EXPECT_THAT(store_->Stat(kBad), HasReason(v1::REASON_CHUNK_NOT_FOUND));
   EXPECT_OK(store_->Stat(kGood));
   WriteWhole(fs_, path_, content);
   WriteWhole(fs_, "/cs/chunks/10/README", "hello");
-  audit.Run(stop);
+  RunAudit(audit, stop);
   EXPECT_THAT(ReadWhole(*store_, kBad), IsOkAndHolds(data_));
   // A whole folder, and one that cannot be listed: each of its chunks is looked for.
   ASSERT_OK(fs_.Remove("/cs/chunks/10/README"));
   ASSERT_OK(fs_.Remove(path_));
   ASSERT_OK(fs_.Remove(store_->layout().ChunkFile(kGood)));
   ASSERT_OK(fs_.Remove("/cs/chunks/10"));
-  audit.Run(stop);
+  RunAudit(audit, stop);
   EXPECT_EQ(store_->Usage().chunk_count, 0u);
   ASSERT_OK(WriteChunk(*store_, kBad, data_));
   ASSERT_OK(fs_.Remove(path_));
@@ -317,7 +317,7 @@ TEST_F(RecoveryScanTest, AnAuditLeavesAloneWhatIsNoReplicaHere) {
   WriteWhole(fs_, "/cs/chunks/10/0001000000000310", EncodeChunkPrefix(header) + "x");
   const std::atomic<bool> stop{false};
   FolderAudit audit(*store_);
-  audit.Run(stop);
+  RunAudit(audit, stop);
   EXPECT_EQ(store_->Usage().chunk_count, 2u);
   EXPECT_EQ(fs_.List("/cs/quarantine")->size(), 1u);
 }

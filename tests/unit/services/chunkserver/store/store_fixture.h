@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -114,5 +115,16 @@ class HookedFileSystem final : public FileSystem {
   FileSystem& fs_;
   const std::function<absl::Status()> on_open_;
 };
+
+// One whole comparison.
+inline void RunAudit(FolderAudit& audit, const std::atomic<bool>& stop) {
+  while (!audit.Step(stop)) {
+  }
+}
+
+inline void RunAudit(ChunkStore& store) {
+  FolderAudit audit(store);
+  RunAudit(audit, std::atomic<bool>(false));
+}
 
 }  // namespace ballast::chunkserver

@@ -42,7 +42,7 @@ struct IndexedStore : PackedStore {
     return absl::OkStatus();
   }
   absl::Status Save() { return store->stored_index().Save(); }
-  void Audit() { FolderAudit(*store).Run(std::atomic<bool>(false)); }
+  void Audit() { RunAudit(*store); }
 
   RecoveryReport report;
 };
@@ -138,7 +138,8 @@ TEST(StoredIndexTest, EveryCrashPointKeepsAcknowledgedWritesAndDeletes) {
       ASSERT_OK(disk.Resume());
       EXPECT_TRUE(disk.report.from_index);
       disk.ExpectReadable();
-      for (const auto& [handle, facts] : disk.store->List(ChunkHandle(0), 100)) {
+      for (const auto& [handle, facts, place, verified_s] :
+           disk.store->ListChunks(ChunkHandle(0), 100)) {
         EXPECT_FALSE(deleted.contains(handle.sequence())) << handle;
         EXPECT_NE(facts.state, ReplicaState::kCorrupt) << handle;
       }

@@ -60,8 +60,8 @@ class Pair {
   void StartServer() {
     ++incarnation_;
     std::vector<ChunkHandle> all;
-    index_.Visit(ChunkHandle(), [&](ChunkHandle handle, const chunkserver::ReplicaFacts& facts) {
-      if (facts.state == ReplicaState::kVerified) all.push_back(handle);
+    index_.VisitChunks(ChunkHandle(), [&](const chunkserver::ChunkIndex::Chunk& chunk) {
+      if (chunk.facts.state == ReplicaState::kVerified) all.push_back(chunk.handle);
       return true;
     });
     for (const ChunkHandle handle : all) index_.SetState(handle, ReplicaState::kUnverified);
