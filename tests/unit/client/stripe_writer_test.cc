@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Puts of erasure-coded chunks: WriteStripe, and DraftWriter around it.
+// Puts of erasure-coded chunks: StripeWrite, and DraftWriter around it.
 #include <set>
 
 #include "client/object/object_reader.h"
