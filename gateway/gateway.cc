@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/gateway.h"
 
-#include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 #include <variant>
 
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "gateway/protocol/dispatcher.h"
 #include "gateway/protocol/message_reader.h"
 #include "gateway/protocol/request.h"
 

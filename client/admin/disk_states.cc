@@ -2,15 +2,12 @@
 #include "client/admin/disk_states.h"
 
 #include <algorithm>
-#include <map>
-#include <set>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/health/cluster_nodes.h"
 #include "common/types/cluster/nodes.h"
-#include "common/types/cluster/server_place.h"
 #include "common/types/limits.h"
 
 namespace ballast::client {

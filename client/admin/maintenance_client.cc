@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
-#include "common/types/error.h"
 
 namespace ballast::client {
 namespace {

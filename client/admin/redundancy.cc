@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <future>
-#include <map>
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"

@@ -2,7 +2,6 @@
 #include "client/chunk/chunk_transport.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "common/base/check.h"
 #include "common/base/status_macros.h"

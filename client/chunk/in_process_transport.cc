@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "client/chunk/chunk_route.h"
 #include "client/chunk/local_io.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"

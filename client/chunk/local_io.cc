@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/chunk/chunk_route.h"
 #include "client/chunk/in_process_transport.h"
 #include "client/outcome.h"
 #include "common/base/status_macros.h"

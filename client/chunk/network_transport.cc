@@ -7,17 +7,12 @@
 
 #include <algorithm>
 #include <atomic>
-#include <memory>
 #include <optional>
-#include <string>
-#include <utility>
-#include <vector>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "client/chunk/chunk_io.h"
-#include "client/chunk/chunk_route.h"
 #include "client/chunk/local_io.h"
 #include "client/chunk/range_receiver.h"
 #include "client/outcome.h"

@@ -7,7 +7,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "client/chunk/chunk_route.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/rpc_limits.h"

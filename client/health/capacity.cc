@@ -4,18 +4,13 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
-#include <optional>
 #include <ranges>
-#include <set>
-#include <string>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "client/admin/disk_states.h"
 #include "client/health/classes.h"
 #include "common/base/byte_units.h"
 #include "common/types/chunks/profile_choice.h"

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/health/cluster_nodes.h"
 
-#include <algorithm>
-
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "common/types/cluster/nodes.h"
 
 namespace ballast::client {
 namespace {

@@ -6,14 +6,10 @@
 #include <functional>
 #include <limits>
 #include <map>
-#include <set>
-#include <string>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/admin/disk_states.h"
 #include "client/admin/member_status.h"
 #include "client/health/cluster_nodes.h"
 #include "client/health/store_findings.h"

@@ -2,10 +2,7 @@
 #include "client/health/may_stop.h"
 
 #include <algorithm>
-#include <optional>
-#include <set>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"

@@ -6,7 +6,6 @@
 #include <map>
 #include <ranges>
 #include <set>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"

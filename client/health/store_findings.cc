@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/health/store_findings.h"
 
-#include <cstdint>
 #include <ranges>
 #include <set>
-#include <string>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"

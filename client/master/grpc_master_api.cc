@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/master/grpc_master_api.h"
 
-#include <memory>
-#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"

@@ -2,17 +2,14 @@
 #include "client/master/metadata_client.h"
 
 #include <algorithm>
-#include <map>
 #include <ranges>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/master/writer_scope.h"
 #include "client/outcome.h"
-#include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
 #include "common/routing/shard_router.h"
-#include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/objects/key.h"
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/master/retry_loop.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/types/error.h"

@@ -2,7 +2,6 @@
 #include "client/object/draft_writer.h"
 
 #include <algorithm>
-#include <set>
 #include <thread>
 #include <utility>
 

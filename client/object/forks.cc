@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <deque>
 #include <iterator>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "client/object/object_lister.h"

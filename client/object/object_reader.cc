@@ -4,15 +4,12 @@
 #include <algorithm>
 #include <atomic>
 #include <map>
-#include <memory>
-#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/object/chunk_pages.h"
-#include "client/object/chunk_reader.h"
 #include "client/object/transfer_memory.h"
 #include "common/base/status_macros.h"
 #include "common/env/memory_budget.h"

@@ -3,10 +3,8 @@
 
 #include <algorithm>
 #include <bit>
-#include <utility>
 
 #include "common/base/byte_units.h"
-#include "common/env/memory_budget.h"
 #include "common/types/limits.h"
 
 namespace ballast::client {

@@ -6,7 +6,6 @@
 #include <optional>
 #include <ranges>
 #include <utility>
-#include <vector>
 
 #include "client/object/all_shards.h"
 #include "client/object/draft_writer.h"

@@ -5,7 +5,6 @@
 
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/executor.h"
 #include "common/types/error.h"
 #include "gateway/remote/cluster_views.h"
 

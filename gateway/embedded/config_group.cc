@@ -10,7 +10,6 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
-#include "common/env/executor.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"

@@ -2,7 +2,6 @@
 #include "gateway/protocol/message_reader.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/time/time.h"
 #include "common/base/check.h"

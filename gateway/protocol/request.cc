@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "common/base/check.h"
-#include "gateway/protocol/json_value.h"
 
 namespace ballast::gateway {
 namespace {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/hosted_servers.h"
 
-#include <map>
 #include <tuple>
 #include <utility>
 

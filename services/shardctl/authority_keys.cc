@@ -8,7 +8,6 @@
 #include "common/base/status_macros.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
-#include "common/security/security_directory.h"
 #include "common/types/cluster/role.h"
 #include "common/types/error.h"
 

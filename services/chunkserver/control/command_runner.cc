@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/control/command_runner.h"
 
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>

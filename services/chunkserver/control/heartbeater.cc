@@ -2,14 +2,11 @@
 #include "services/chunkserver/control/heartbeater.h"
 
 #include <algorithm>
-#include <utility>
-#include <vector>
 
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "services/chunkserver/store/chunk_store.h"
 
 namespace ballast::chunkserver {
 namespace {

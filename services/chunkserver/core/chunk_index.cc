@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"

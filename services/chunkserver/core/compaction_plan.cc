@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <functional>
 #include <utility>
-#include <vector>
 
 #include "services/chunkserver/core/container_format.h"
 

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "common/base/check.h"
-#include "common/base/crc.h"
 #include "common/types/chunks/blocks.h"
 #include "common/types/chunks/erasure_profile.h"
 #include "common/types/error.h"

@@ -11,7 +11,6 @@
 #include "absl/synchronization/notification.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/rpc/bulk/bulk_frame.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/chunkserver/rpc/read_stream.h"

@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/rpc/read_stream.h"
 
-#include <algorithm>
-#include <utility>
-
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/bulk/raw_block_codec.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/chunks/stripe.h"
-#include "common/types/error.h"
-#include "common/types/ids.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"
 
 namespace ballast::chunkserver {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/store/chunk_store.h"
 
-#include <algorithm>
 #include <cstdlib>
 
 #include "absl/strings/numbers.h"

@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "common/base/status_macros.h"
-#include "common/env/files/file_system.h"
 #include "services/chunkserver/core/compaction_plan.h"
 
 namespace ballast::chunkserver {

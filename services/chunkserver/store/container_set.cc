@@ -8,8 +8,6 @@
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/files/file_system.h"
-#include "services/chunkserver/store/server_identity.h"
 
 namespace ballast::chunkserver {
 namespace {

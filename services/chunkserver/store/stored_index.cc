@@ -10,7 +10,6 @@
 #include "absl/strings/strip.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/store/container_set.h"
 
 namespace ballast::chunkserver {

@@ -12,7 +12,6 @@
 #include "common/base/uuid.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/cluster/role.h"
-#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "common/types/error_texts.h"
 #include "common/types/ids.h"

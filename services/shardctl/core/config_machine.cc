@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/core/config_machine.h"
 
-#include <cstdint>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -14,7 +13,6 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "protos/common.pb.h"
-#include "protos/internal/shardctl_log.pb.h"
 #include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/command.h"
 #include "services/shardctl/core/protections.h"

@@ -2,8 +2,6 @@
 #include "services/shardctl/core/config_table.h"
 
 #include <algorithm>
-#include <cstdint>
-#include <map>
 #include <string>
 #include <utility>
 

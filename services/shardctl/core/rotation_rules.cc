@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "common/types/cluster/role.h"
 
 namespace ballast::shardctl {
 namespace {

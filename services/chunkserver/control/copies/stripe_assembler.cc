@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstring>
 #include <functional>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/reed_solomon.h"
