@@ -577,7 +577,6 @@ CommandLine::Outcome CommandLine::Parse(const std::vector<std::string>& argument
 }
 
 std::string CommandLine::ParseOrExit(int argc, char** argv) {
-  HoldStandardDescriptors();
   ResetInheritedState();
   AllowLargeFiles();
   const Outcome outcome = Parse(std::vector<std::string>(argv + 1, argv + argc));

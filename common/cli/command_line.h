@@ -118,8 +118,8 @@ class CommandLine {
   // `arguments` without the program's name. Misuse: exit_code 2 and a text of one line.
   Outcome Parse(const std::vector<std::string>& arguments);
 
-  // Parse(argv), doing what the outcome says. Returns the verb. Also makes sure that standard
-  // input, output and error are open (descriptors.h).
+  // Parse(argv), doing what the outcome says. Returns the verb. Also resets what the process
+  // has inherited (descriptors.h).
   std::string ParseOrExit(int argc, char** argv);
 
  private:

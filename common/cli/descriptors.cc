@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/cli/descriptors.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -31,16 +30,6 @@ void AllowManyDescriptors() {
   }
   limit.rlim_cur = std::max(limit.rlim_cur, std::min(limit.rlim_max, kWanted));
   setrlimit(RLIMIT_NOFILE, &limit);
-}
-
-void HoldStandardDescriptors() {
-  for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
-    if (::fcntl(fd, F_GETFD) < 0 && errno == EBADF) {
-      // The lowest free number is this one. Open in the direction that is not its own, so that
-      // reading or writing it fails.
-      (void)::open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
-    }
-  }
 }
 
 int WriteAll(int fd, absl::string_view bytes) {

@@ -13,8 +13,8 @@ void AllowManyDescriptors();
 
 // Keeps the numbers of standard input, output and error taken when the process was started without
 // them (`2>&-`). Otherwise the next file or connection that is opened gets such a number, and what
-// is meant for people is written into it. Using what was closed fails, as it should. For the
-// beginning of main.
+// is meant for people is written into it. Using what was closed fails, as it should. Every
+// program runs it before main (standard_descriptors.cc).
 void HoldStandardDescriptors();
 
 // Writes all of `bytes`, also to what takes less than it is offered (pipes and terminals in

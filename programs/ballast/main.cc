@@ -87,10 +87,6 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
                 {"group", "shards", "shard", "migrations", "member", "pool"});
 }
 
-// Runs before the libraries' initializers, because gRPC's opens a descriptor.
-[[gnu::section(".preinit_array"),
-  gnu::used]] void (*const kHoldEarly)() = ballast::HoldStandardDescriptors;
-
 }  // namespace
 
 int main(int argc, char** argv) {

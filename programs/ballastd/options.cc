@@ -359,7 +359,6 @@ absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options) 
 }
 
 Options ParseOptionsOrExit(int argc, char** argv) {
-  HoldStandardDescriptors();
   ResetInheritedState();
   AllowLargeFiles();
   Options options;

@@ -4,6 +4,7 @@
 import os
 import shutil
 import socket
+import subprocess
 import unittest
 
 from botocore.exceptions import ClientError
@@ -33,6 +34,17 @@ class ProcessTest(DiskCase):
         self.assertEqual((self.scratch / "disk/mirror").stat().st_mode & 0o777, 0o600)
         self.assertRaises(BlockingIOError, proxy.accept)
         self.stop()
+
+    def test_no_library_takes_the_number_of_a_closed_standard_descriptor(self):
+        config = self.scratch / "config.fifo"
+        os.mkfifo(config)
+        for program in ("ballast", "ballastd", "chunkserver", "gateway", "master", "s3gateway", "shardctl"):
+            command = ["sh", "-c", 'exec "$@" <&- >&- 2>&-', "-", BALLASTD.parent / program, "--config", config]
+            with self.subTest(program), subprocess.Popen(command) as process:
+                with config.open("w") as writer:  # the program is in main, and waits for the file's end
+                    writer.write("[invalid")
+                    held = [os.readlink(f"/proc/{process.pid}/fd/{fd}") for fd in range(3)]
+                self.assertEqual((held, process.wait()), (["/dev/null"] * 3, 2))
 
     def test_a_hard_limit_on_file_sizes_fails_only_larger_writes(self):
         self.create(["disk"])

@@ -17,7 +17,7 @@ ballast_test(tls_stream_test LABEL unit SOURCES security/tls_stream_test.cc DEPS
 ballast_test(periodic_job_test LABEL unit SOURCES env/periodic_job_test.cc DEPS common_env)
 ballast_test(metrics_test LABEL unit SOURCES metrics/source_test.cc DEPS common_metrics)
 ballast_test(cli_test LABEL unit SOURCES cli/command_line_test.cc cli/config_file_test.cc cli/descriptors_test.cc
-  cli/inherited_state_test.cc DEPS common_cli)
+  cli/inherited_state_test.cc DEPS common_cli standard_descriptors)
 if(BALLAST_GRPC)
   ballast_test(rpc_test LABEL unit
     SOURCES rpc/direct_call_test.cc rpc/grpc_process_test.cc rpc/own_address_test.cc rpc/raw_block_codec_test.cc
