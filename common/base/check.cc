@@ -19,12 +19,9 @@ namespace {
 
 }  // namespace
 
-CheckFailure::CheckFailure(const char* file, int line, const char* what) {
+CheckFailure::CheckFailure(const char* file, int line, std::string_view what) {
   stream_ << file << ":" << line << ": CHECK failed: " << what;
 }
-
-CheckFailure::CheckFailure(const char* file, int line, const std::string& what)
-    : CheckFailure(file, line, what.c_str()) {}
 
 CheckFailure::~CheckFailure() {
   stream_ << "\n";

@@ -3,6 +3,7 @@
 
 #include <sstream>
 #include <string>
+#include <string_view>
 
 // CHECK family: states what must be true of our own code. It stays on in release: a process that
 // is wrong about itself stops before it can write. Failures of the world (disk, network, input)
@@ -17,8 +18,7 @@ namespace ballast::internal {
 // Prints "file:line: CHECK failed: ..." with the streamed context to stderr and aborts.
 class CheckFailure {
  public:
-  CheckFailure(const char* file, int line, const char* what);
-  CheckFailure(const char* file, int line, const std::string& what);
+  CheckFailure(const char* file, int line, std::string_view what);
   CheckFailure(const CheckFailure&) = delete;
   CheckFailure& operator=(const CheckFailure&) = delete;
   [[noreturn]] ~CheckFailure();

@@ -17,19 +17,9 @@ namespace {
 
 std::atomic<LogLevel> log_threshold = LogLevel::kInfo;
 
-spdlog::level::level_enum ToSpdlog(LogLevel level) {
-  switch (level) {
-    case LogLevel::kDebug:
-      return spdlog::level::debug;
-    case LogLevel::kInfo:
-      return spdlog::level::info;
-    case LogLevel::kWarning:
-      return spdlog::level::warn;
-    case LogLevel::kError:
-      return spdlog::level::err;
-  }
-  return spdlog::level::err;
-}
+// By LogLevel.
+constexpr spdlog::level::level_enum kSpdlogLevels[] = {spdlog::level::debug, spdlog::level::info,
+                                                       spdlog::level::warn, spdlog::level::err};
 
 // Leaked on purpose: threads may still log while the process exits.
 spdlog::logger& Logger() {
@@ -59,7 +49,7 @@ void WriteLogLine(LogLevel level, absl::string_view event, std::initializer_list
       absl::StrAppend(&line, " ", field.key, "=", field.value);
     }
   }
-  Logger().log(ToSpdlog(level), spdlog::string_view_t(line.data(), line.size()));
+  Logger().log(kSpdlogLevels[static_cast<int>(level)], spdlog::string_view_t(line));
 }
 
 }  // namespace

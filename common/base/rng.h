@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <bit>
 #include <cstdint>
 
 #include "common/base/check.h"
@@ -23,14 +24,14 @@ class Rng {
   }
 
   uint64_t Next() {
-    const uint64_t result = Rotl(state_[1] * 5, 7) * 9;
+    const uint64_t result = std::rotl(state_[1] * 5, 7) * 9;
     const uint64_t t = state_[1] << 17;
     state_[2] ^= state_[0];
     state_[3] ^= state_[1];
     state_[1] ^= state_[2];
     state_[0] ^= state_[3];
     state_[2] ^= t;
-    state_[3] = Rotl(state_[3], 45);
+    state_[3] = std::rotl(state_[3], 45);
     return result;
   }
 
@@ -59,7 +60,6 @@ class Rng {
   double Fraction() { return static_cast<double>(Next() >> 11) * 0x1.0p-53; }
 
  private:
-  static uint64_t Rotl(uint64_t x, int k) { return (x << k) | (x >> (64 - k)); }
   uint64_t state_[4];
 };
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <compare>
+
 #include "absl/time/time.h"
 
 namespace ballast {
@@ -14,12 +16,7 @@ class SteadyTime {
   static constexpr SteadyTime FromOrigin(absl::Duration since) { return SteadyTime(since); }
   constexpr absl::Duration SinceOrigin() const { return since_; }
 
-  friend constexpr bool operator==(SteadyTime a, SteadyTime b) { return a.since_ == b.since_; }
-  friend constexpr bool operator!=(SteadyTime a, SteadyTime b) { return a.since_ != b.since_; }
-  friend constexpr bool operator<(SteadyTime a, SteadyTime b) { return a.since_ < b.since_; }
-  friend constexpr bool operator<=(SteadyTime a, SteadyTime b) { return a.since_ <= b.since_; }
-  friend constexpr bool operator>(SteadyTime a, SteadyTime b) { return a.since_ > b.since_; }
-  friend constexpr bool operator>=(SteadyTime a, SteadyTime b) { return a.since_ >= b.since_; }
+  friend constexpr std::strong_ordering operator<=>(SteadyTime, SteadyTime) = default;
   friend SteadyTime operator+(SteadyTime t, absl::Duration d) { return SteadyTime(t.since_ + d); }
   friend SteadyTime operator-(SteadyTime t, absl::Duration d) { return SteadyTime(t.since_ - d); }
   friend absl::Duration operator-(SteadyTime a, SteadyTime b) { return a.since_ - b.since_; }

@@ -3,7 +3,6 @@
 
 #include <compare>
 #include <cstdint>
-#include <functional>
 #include <ostream>
 #include <utility>
 
@@ -41,10 +40,3 @@ class StrongId {
 };
 
 }  // namespace ballast
-
-template <typename Tag, typename Rep>
-struct std::hash<ballast::StrongId<Tag, Rep>> {
-  size_t operator()(const ballast::StrongId<Tag, Rep>& id) const {
-    return std::hash<Rep>()(id.value());
-  }
-};

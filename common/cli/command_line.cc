@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -347,11 +348,8 @@ class Parser {
   template <typename Is>
   Flag* FindFlag(const Is& is) const {
     for (Verb* verb = verb_; verb != nullptr; verb = verb->parent) {
-      for (Flag& flag : verb->flags) {
-        if (is(flag)) {
-          return &flag;
-        }
-      }
+      if (const auto flag = absl::c_find_if(verb->flags, is); flag != verb->flags.end())
+        return &*flag;
     }
     return nullptr;
   }
@@ -480,7 +478,7 @@ std::string VersionText() { return "ballast " BALLAST_VERSION; }
 struct CommandLine::State {
   std::string prefix;
   cli::Verb root;
-  std::vector<std::unique_ptr<FlagSet>> sets;  // the program's first
+  std::map<const cli::Verb*, std::unique_ptr<FlagSet>> sets;
 };
 
 CommandLine::CommandLine(const std::string& program, const std::string& description,
@@ -489,37 +487,31 @@ CommandLine::CommandLine(const std::string& program, const std::string& descript
   state_->prefix = environment_prefix;
   state_->root.name = program;
   state_->root.help = description;
-  state_->sets.push_back(std::unique_ptr<FlagSet>(new FlagSet(&state_->root, environment_prefix)));
-  FlagSet& global = *state_->sets.front();
-  global.Add(kVersion, "", "Print the version and exit.").environment.clear();
-  global.Add(kConfig, "FILE", "Read flags from this file (name = value lines).")
+  state_->sets[&state_->root].reset(new FlagSet(&state_->root, environment_prefix));
+  global().Add(kVersion, "", "Print the version and exit.").environment.clear();
+  global()
+      .Add(kConfig, "FILE", "Read flags from this file (name = value lines).")
       .environment.clear();
 }
 
 CommandLine::~CommandLine() = default;
 
-FlagSet& CommandLine::global() { return *state_->sets.front(); }
+FlagSet& CommandLine::global() { return *state_->sets.at(&state_->root); }
 
 FlagSet& CommandLine::Verb(const std::string& name, const std::string& help) {
   cli::Verb* verb = &state_->root;
-  FlagSet* set = nullptr;
   for (const std::string& word : std::vector<std::string>(absl::StrSplit(name, ' '))) {
     cli::Verb* below = verb->Find(word);
     if (below == nullptr) {
       below = verb->verbs.emplace_back(std::make_unique<cli::Verb>()).get();
       below->name = word;
       below->parent = verb;
-      state_->sets.push_back(std::unique_ptr<FlagSet>(new FlagSet(below, state_->prefix)));
+      state_->sets[below].reset(new FlagSet(below, state_->prefix));
     }
     verb = below;
   }
-  for (const std::unique_ptr<FlagSet>& one : state_->sets) {
-    if (one->verb_ == verb) {
-      set = one.get();
-    }
-  }
   verb->help = help;
-  return *set;
+  return *state_->sets.at(verb);
 }
 
 void CommandLine::Section(const std::string& heading, std::vector<std::string> verbs) {
@@ -552,14 +544,9 @@ CommandLine::Outcome CommandLine::Parse(const std::vector<std::string>& argument
     return outcome;
   }
   for (const Flag* flag : parser.given()) outcome.on_command_line.insert(flag->name);
-  for (const auto step : {&Parser::ConfigFile, &Parser::Environment}) {
-    if (wrong.empty()) {
-      wrong = (parser.*step)();
-    }
-  }
-  if (wrong.empty()) {
-    wrong = parser.CheckComplete();
-  }
+  if (wrong.empty()) wrong = parser.ConfigFile();
+  if (wrong.empty()) wrong = parser.Environment();
+  if (wrong.empty()) wrong = parser.CheckComplete();
   const std::string path = parser.verb().Path();
   if (!wrong.empty()) {
     outcome.exit_code = 2;

@@ -37,10 +37,6 @@ void BlockStopSignals() {
   signal(SIGPIPE, SIG_IGN);
 }
 
-int WaitForStop() {
-  return WaitForStop([] {});
-}
-
 int WaitForStop(const std::function<void()>& reload) {
   const sigset_t awaited = AwaitedSignals();
   while (true) {

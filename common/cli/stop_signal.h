@@ -14,9 +14,8 @@ void BlockStopSignals();
 
 // Blocks until a stop signal or RequestStop. Returns the exit code: 0 for a signal. Afterwards the
 // signals have their usual effect, so that a process that hangs while stopping can be ended.
-int WaitForStop();
-// The same, and calls `reload` for each SIGHUP until then.
-int WaitForStop(const std::function<void()>& reload);
+// Until then, each SIGHUP calls `reload`.
+int WaitForStop(const std::function<void()>& reload = [] {});
 
 // Makes WaitForStop return `exit_code` (the first request's, if there are several). Thread-safe.
 void RequestStop(int exit_code);

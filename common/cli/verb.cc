@@ -70,12 +70,8 @@ std::string SubcommandsText(const Verb& verb) {
 }  // namespace
 
 Verb* Verb::Find(const std::string& wanted) const {
-  for (const std::unique_ptr<Verb>& verb : verbs) {
-    if (verb->name == wanted) {
-      return verb.get();
-    }
-  }
-  return nullptr;
+  const auto found = std::ranges::find(verbs, wanted, &Verb::name);
+  return found == verbs.end() ? nullptr : found->get();
 }
 
 Flag* Verb::FindSetting(const std::string& setting) {

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <exception>
 #include <fstream>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -141,22 +142,10 @@ void CollectProgram(const std::string& program, absl::Time started, Samples& sam
   }
 }
 
-class Exporter {
- public:
-  explicit Exporter(const std::string& program)
-      : source_([program, started = RealClock().WallNow()](Samples& samples) {
-          CollectProgram(program, started, samples);
-        }) {}
-
-  absl::Status Listen(const std::string& address);
-
- private:
-  const Source source_;
-  const std::shared_ptr<prometheus::Collectable> all_ = std::make_shared<AllSourcesCollectable>();
-  std::optional<prometheus::Exposer> exposer_;
-};
-
-absl::Status Exporter::Listen(const std::string& address) {
+absl::Status ServeMetrics(const std::string& address) {
+  // Never destroyed: stopping the listener would delay the exit by up to two seconds.
+  static auto* const exposer = new std::optional<prometheus::Exposer>;
+  static const auto* const all = new std::shared_ptr(std::make_shared<AllSourcesCollectable>());
   // The HTTP library gives commas, plus signs and suffixes of the port meanings of its own.
   const auto fits_host = [](char c) {
     return absl::ascii_isalnum(c) || absl::StrContains(".-_:[]", c);
@@ -168,7 +157,7 @@ absl::Status Exporter::Listen(const std::string& address) {
   }
   const absl::string_view host = parsed->host.empty() ? "0.0.0.0" : parsed->host;
   try {
-    exposer_.emplace(std::vector<std::string>{
+    exposer->emplace(std::vector<std::string>{
         "listening_ports", absl::StrCat(host, ":", parsed->port), "num_threads", "4",
         "request_timeout_ms", "5000", "tcp_nodelay", "1"});
   } catch (const std::exception&) {
@@ -176,9 +165,9 @@ absl::Status Exporter::Listen(const std::string& address) {
         absl::StrCat("--metrics-address: cannot listen on ", address,
                      ": the port is taken, or the host is not an address of this machine"));
   }
-  exposer_->RegisterCollectable(all_);
+  (*exposer)->RegisterCollectable(*all);
   LogInfo("metrics.serving",
-          {{"url", absl::StrCat("http://", host, ":", exposer_->GetListeningPorts().front(),
+          {{"url", absl::StrCat("http://", host, ":", (*exposer)->GetListeningPorts().front(),
                                 "/metrics")}});
   return absl::OkStatus();
 }
@@ -186,9 +175,9 @@ absl::Status Exporter::Listen(const std::string& address) {
 }  // namespace
 
 absl::Status StartExporter(const std::string& program, const std::string& address) {
-  // Never destroyed: stopping the listener would delay the exit by up to two seconds.
-  static auto* const exporter = new Exporter(program);
-  return address.empty() ? absl::OkStatus() : exporter->Listen(address);
+  [[maybe_unused]] static const auto* const source =
+      new Source(std::bind_front(CollectProgram, program, RealClock().WallNow()));
+  return address.empty() ? absl::OkStatus() : ServeMetrics(address);
 }
 
 void ExportBucketMetrics() { exports_buckets = true; }

@@ -88,7 +88,7 @@ absl::Status CheckMember(FileSystem& fs, const std::string& directory,
 bool IsSalvageable(FileSystem& fs, const std::string& directory) {
   const std::string snapshots = JoinPath(directory, "log/snapshot");
   std::set<std::string> tables;
-  for (const std::string& name : fs.List(snapshots).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, snapshots)) {
     if (!absl::StartsWith(name, "manifest-")) continue;
     const auto manifest =
         DecodeManifest(ReadFile(fs, JoinPath(snapshots, name), kManifestBytesMax).value_or(""));
@@ -425,8 +425,7 @@ absl::StatusOr<MergedSegment> MergeSegment(std::vector<SalvagedFile>& copies) {
 
 std::vector<std::string> ListSegments(FileSystem& fs, const std::string& directory) {
   std::vector<std::string> segments;
-  for (const std::string& name :
-       fs.List(JoinPath(directory, "log/wal")).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, JoinPath(directory, "log/wal"))) {
     if (absl::StartsWith(name, "wal-") && absl::EndsWith(name, ".log")) {
       segments.push_back("log/wal/" + name);
     }

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/semaphore.h"
 #include "common/env/steady_condition.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/record.h"
@@ -36,9 +37,7 @@ DiskSet::Job AwaitingDescriptors(DiskSet::Job job, absl::Duration limit) {
     absl::Status status = job(disk);
     for (absl::Duration left = limit; absl::IsUnavailable(status) && left > absl::ZeroDuration();
          left -= kDescriptorPause) {
-      absl::Mutex mu;
-      absl::MutexLock lock(&mu);
-      SteadyCondition().WaitFor(mu, kDescriptorPause, [] { return false; });
+      Semaphore().WaitFor(kDescriptorPause);
       status = job(disk);
     }
     return status;

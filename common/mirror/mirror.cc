@@ -390,7 +390,7 @@ void DropCachedCopy(FileSystem& fs, const std::string& disk) {
     drop(JoinPath(JoinPath(disk, service), "identity"));
     for (const char* part : {"log/wal", "log/snapshot"}) {
       const std::string directory = JoinPath(JoinPath(disk, service), part);
-      for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+      for (const std::string& name : ListOrNone(fs, directory)) {
         drop(JoinPath(directory, name));
       }
     }

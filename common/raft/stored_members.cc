@@ -196,7 +196,7 @@ absl::Status DownloadSnapshot(FileSystem& fs, const std::string& directory,
 absl::Status InstallDownloadedSnapshot(FileSystem& fs, const std::string& directory) {
   const std::string download = JoinPath(directory, kDownloadName);
   const std::string snapshots = JoinPath(directory, "log/snapshot");
-  const std::vector<std::string> names = fs.List(download).value_or(std::vector<std::string>());
+  const std::vector<std::string> names = ListOrNone(fs, download);
   const auto manifest_name = std::find_if(names.begin(), names.end(), IsManifestName);
   if (manifest_name == names.end()) return absl::NotFoundError("no snapshot was downloaded");
   ASSIGN_OR_RETURN(const uint64_t base, ReadLogBase(fs, directory));

@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
 
@@ -65,9 +67,7 @@ std::vector<HashRing::Point> HashRing::PointsOf(const Server& server, uint32_t i
 // Servers are numbered in the order of their ids, so ties by number are ties by id.
 absl::StatusOr<HashRing> HashRing::Make(std::vector<Server> servers) {
   std::sort(servers.begin(), servers.end(), ById);
-  if (absl::Status status = Check(servers); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(Check(servers));
   HashRing ring;
   ring.servers_ = std::move(servers);
   size_t count = 0;
@@ -98,9 +98,7 @@ absl::StatusOr<HashRing> HashRing::With(Server server) const {
   } else {
     *place = server;
   }
-  if (absl::Status status = Check(ring.servers_); !status.ok()) {
-    return status;
-  }
+  RETURN_IF_ERROR(Check(ring.servers_));
   const std::vector<Point> added = PointsOf(server, index);
   const uint32_t before = is_new ? 0 : servers_[index].points;
   ring.points_.reserve(point_count() - before + added.size() + kPadding);

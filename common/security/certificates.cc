@@ -83,10 +83,9 @@ absl::StatusOr<std::vector<Certificate>> ParseCertificates(const std::string& pe
   return all;
 }
 
-std::string CommonNameOf(const Certificate& certificate) {
+std::string CommonNameOf(const X509* certificate) {
   char name[128] = {};
-  X509_NAME_get_text_by_NID(X509_get_subject_name(certificate.get()), NID_commonName, name,
-                            sizeof name);
+  X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name, sizeof name);
   return name;
 }
 
@@ -190,7 +189,7 @@ absl::StatusOr<std::vector<Authority>> ReadAuthorities(const std::string& author
   all.reserve(parsed.size());
   for (const Certificate& one : parsed) {
     all.push_back({.id = ShortKeyId(X509_get0_subject_key_id(one.get())),
-                   .name = CommonNameOf(one),
+                   .name = CommonNameOf(one.get()),
                    .fingerprint = DigestOf(one)});
   }
   return all;
@@ -293,7 +292,7 @@ absl::StatusOr<Credentials> IssueHttpsCertificate(const std::string& secret,
 
 absl::StatusOr<CertificateInfo> ReadCertificate(const std::string& certificate) {
   ASSIGN_OR_RETURN(const Certificate parsed, ParseCertificate(certificate));
-  const std::optional<Holder> holder = ParseCommonName(CommonNameOf(parsed));
+  const std::optional<Holder> holder = ParseCommonName(CommonNameOf(parsed.get()));
   if (!holder.has_value()) return Malformed("a certificate of a Ballast cluster");
   return CertificateInfo{.holder = *holder,
                          .issued = TimeOf(X509_get0_notBefore(parsed.get())) + kBackdating,
@@ -358,9 +357,7 @@ ExpiredNodes& TheExpiredNodes() {
 }
 
 bool MayHaveExpired(const X509* certificate) {
-  char name[128] = {};
-  X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name, sizeof name);
-  const std::optional<Holder> holder = ParseCommonName(name);
+  const std::optional<Holder> holder = ParseCommonName(CommonNameOf(certificate));
   ExpiredNodes& nodes = TheExpiredNodes();
   absl::MutexLock lock(&nodes.mu);
   return holder.has_value() && holder->role == Role::kNode && nodes.refused.has_value() &&
@@ -393,15 +390,13 @@ void AcceptExpiredNodesExcept(std::set<std::string> revoked) {
 }
 
 std::string HostOfCertificate(const std::string& path, const std::string& ip) {
-  const std::unique_ptr<BIO, decltype(&BIO_free)> file(BIO_new_file(path.c_str(), "r"), BIO_free);
-  const std::unique_ptr<X509, decltype(&X509_free)> certificate(
-      file ? PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr) : nullptr, X509_free);
+  const Bio file(BIO_new_file(path.c_str(), "r"));
+  const Certificate certificate(file ? PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr)
+                                     : nullptr);
   ERR_clear_error();
   if (!certificate || X509_check_ip_asc(certificate.get(), ip.c_str(), 0) == 1) return ip;
-  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> names(
-      static_cast<GENERAL_NAMES*>(
-          X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)),
-      GENERAL_NAMES_free);
+  const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)));
   // The name may become part of a shell command.
   const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || c == '-' || c == '.'; };
   for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {

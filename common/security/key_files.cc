@@ -84,7 +84,7 @@ bool IsSealingKeyFileName(absl::string_view name) {
 
 std::vector<WrappedFile> ListWrappedFiles(FileSystem& fs, const std::string& directory) {
   std::vector<WrappedFile> files;
-  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, directory)) {
     if (!IsSealingKeyFileName(name) && name != "key.pem" && name != "next-key.pem") continue;
     const std::string path = JoinPath(directory, name);
     if (auto file = ParseWrappedFile(ReadFile(fs, path, KiB(64)).value_or(""))) {

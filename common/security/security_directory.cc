@@ -145,7 +145,7 @@ struct SealingKeyFiles {
 // Fills in the files that are intact. The error is that of sealing.key.
 absl::Status ReadSealingKeys(FileSystem& fs, const std::string& directory, SealingKeyFiles& keys) {
   keys.directory = directory;
-  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, directory)) {
     std::string key;
     if (absl::StartsWith(name, kNamedKeyPrefix) && absl::EndsWith(name, kNamedKeySuffix) &&
         DecodeSealingKey(ReadOptional(fs, directory, name).value_or(""), key)) {
@@ -249,7 +249,7 @@ std::vector<SecurityFile> FilesOfPart(const StoredSecurity& value, uint64_t sequ
 
 // An operator may have put a key there under a name of their own.
 absl::Status RewrapOtherFiles(FileSystem& fs, const std::string& directory) {
-  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, directory)) {
     if (!IsSealingKeyFileName(name)) continue;
     const std::string text = ReadOptional(fs, directory, name).value_or("");
     if (std::string key; DecodeSealingKey(text, key) && text != EncodeStoredKey(key))
@@ -283,27 +283,6 @@ absl::Status WriteCopy(FileSystem& fs, const std::string& directory, StoredSecur
   RETURN_IF_ERROR(fs.Remove(JoinPath(directory, kNextKeyFile)));
   return fs.SyncDir(directory);
 }
-
-// Remembers the first non-empty value, and fails for a different one.
-class Agreement {
- public:
-  explicit Agreement(absl::string_view conflict) : conflict_(conflict) {}
-
-  absl::Status Add(const std::string& directory, const std::string& value) {
-    if (value_.empty()) {
-      value_ = value;
-      directory_ = directory;
-    }
-    if (value.empty() || value == value_) return absl::OkStatus();
-    return absl::FailedPreconditionError(absl::StrCat(directory, conflict_, directory_));
-  }
-  const std::string& value() const { return value_; }
-
- private:
-  const absl::string_view conflict_;
-  std::string value_;
-  std::string directory_;
-};
 
 }  // namespace
 
@@ -348,7 +327,8 @@ absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& d
 
 absl::StatusOr<std::unique_ptr<SecurityStore>> SecurityStore::Open(
     FileSystem& fs, std::vector<std::string> directories) {
-  Agreement cluster(" belongs to a different store than ");
+  std::string cluster_id;
+  std::string cluster_directory;  // the first that names it
   absl::Status copy_damage;
   absl::Status key_damage;
   const auto rank = [](const StoredCopy& copy) {
@@ -361,7 +341,12 @@ absl::StatusOr<std::unique_ptr<SecurityStore>> SecurityStore::Open(
   for (const std::string& directory : directories) {
     absl::StatusOr<StoredCopy> copy = ReadCopy(fs, directory);
     copy_damage.Update(copy.status());
-    if (copy.ok()) RETURN_IF_ERROR(cluster.Add(directory, copy->value.cluster_id));
+    const std::string named = copy.ok() ? copy->value.cluster_id : "";
+    if (cluster_id.empty()) std::tie(cluster_id, cluster_directory) = std::tie(named, directory);
+    if (!named.empty() && named != cluster_id) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(directory, " belongs to a different store than ", cluster_directory));
+    }
     const bool newer = copy.ok() && rank(*copy) > rank(newest);
     if (newer) newest = *std::move(copy);
     SealingKeyFiles& keys = all_keys.emplace_back();

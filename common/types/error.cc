@@ -102,11 +102,8 @@ absl::Status MakeError(const v1::ErrorDetail& detail, absl::string_view text) {
 
 std::optional<v1::ErrorDetail> DetailOf(const absl::Status& status) {
   const auto payload = status.GetPayload(kTypeUrl);
-  if (!payload.has_value()) {
-    return std::nullopt;
-  }
   v1::ErrorDetail detail;
-  if (!detail.ParseFromString(std::string(*payload))) {
+  if (!payload.has_value() || !detail.ParseFromString(std::string(*payload))) {
     return std::nullopt;
   }
   return detail;

@@ -7,10 +7,6 @@
 
 namespace ballast::standalone {
 
-inline std::string HostOf(const std::string& address) {
-  return std::string(HostOfAddress(address));
-}
-
 // Where a server listens that others know under `address`: a name may lead to the loopback interface on its
 // own machine.
 inline std::string ListenAddress(const std::string& address) {

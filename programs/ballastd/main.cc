@@ -287,9 +287,7 @@ void NoteCopy(const hold::CopiedStore& copy, const Store& store, Options& option
 
 // So that clients trust the responses of a node that waits for its cluster.
 void UseStoredSealingKey(FileSystem& fs, const Options& options) {
-  std::vector<std::string> directories;
-  for (const std::string& disk : WithMetadata(options.store.disks, options.store.metadata))
-    directories.push_back(JoinPath(disk, security::kSecurityDirectoryName));
+  auto directories = SecurityDirectories(WithMetadata(options.store.disks, options.store.metadata));
   if (const auto stored = security::SecurityStore::Open(fs, std::move(directories)); stored.ok())
     options.s3.own_certificate->UseSealingKey((*stored)->Get().sealing_key);
 }

@@ -34,8 +34,7 @@ namespace ballast::standalone {
 namespace {
 
 std::string Variable(const std::string& name) {
-  const char* const value = std::getenv(name.c_str());
-  return value == nullptr ? "" : value;
+  return std::string(absl::NullSafeStringView(std::getenv(name.c_str())));
 }
 
 // Fills an empty `value` from the variable NAME, or from the file that NAME_FILE names.

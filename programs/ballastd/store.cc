@@ -56,7 +56,9 @@ absl::Status ValidateStoreOptions(const StoreOptions& options) {
   if (options.replicas > kReplicasMax) {
     return InvalidArgument(absl::StrCat("--replicas: at most ", kReplicasMax));
   }
-  RETURN_IF_ERROR(CheckCompressionFlag(options.compression));
+  if (!options.compression.empty() && options.compression != "on" && options.compression != "off") {
+    return InvalidArgument("--compression must be on or off");
+  }
   if (!options.erasure.empty()) {
     ASSIGN_OR_RETURN(const v1::Protection protection, client::ParseErasure(options.erasure));
     if (options.replicas != 0) {
@@ -110,10 +112,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
 }
 
 absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const Survey& survey) {
-  std::vector<std::string> usable;
-  for (const SurveyedDisk& disk : survey.disks) {
-    if (disk.problem.ok()) usable.push_back(disk.path);
-  }
+  std::vector<std::string> usable = survey.UsablePaths();
   ASSIGN_OR_RETURN(const auto key_directories, ArrangeSecurityDirectories(fs, usable, survey));
   usable = WithMetadata(usable, survey.metadata);
   ASSIGN_OR_RETURN(trust_, TrustAgent::Open(fs, key_directories));

@@ -140,11 +140,6 @@ class Store {
   using Reporter = std::function<void(NodeStorage&)>;
   // Replaces the reporter of that name. Thread-safe.
   void SetReporter(const std::string& name, Reporter reporter);
-  void SetConversionReport(const std::optional<NodeReport>& report) {
-    SetReporter("conversion", [report](NodeStorage& storage) {
-      if (report.has_value()) storage.reports.push_back(*report);
-    });
-  }
 
  private:
   using OnFailure = std::function<void(const absl::Status&)>;

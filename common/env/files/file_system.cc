@@ -246,7 +246,7 @@ class PosixFile final : public File {
          at += kStepBytes) {
       std::string noise(std::min(kStepBytes, bytes - at), '\0');
       for (char& byte : noise) byte = static_cast<char>(rng.Next());
-      if (absl::Status written = WriteAt(at, noise); !written.ok()) return written;
+      RETURN_IF_ERROR(WriteAt(at, noise));
     }
     return absl::OkStatus();
   }
@@ -267,21 +267,9 @@ class PosixLock final : public FileLock {
 class PosixFs final : public FileSystem {
  public:
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
-    int flags = O_CLOEXEC;
-    switch (mode) {
-      case OpenMode::kRead:
-        flags |= O_RDONLY;
-        break;
-      case OpenMode::kReadWrite:
-        flags |= O_RDWR;
-        break;
-      case OpenMode::kCreate:
-        flags |= O_RDWR | O_CREAT;
-        break;
-      case OpenMode::kCreateExclusive:
-        flags |= O_RDWR | O_CREAT | O_EXCL;
-        break;
-    }
+    int flags = O_CLOEXEC | (mode == OpenMode::kRead ? O_RDONLY : O_RDWR);
+    if (mode == OpenMode::kCreate) flags |= O_CREAT;
+    if (mode == OpenMode::kCreateExclusive) flags |= O_CREAT | O_EXCL;
     const int fd = open(path.c_str(), flags, 0600);
     if (fd < 0) {
       return ErrnoStatus(errno, "open", path);

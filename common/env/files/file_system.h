@@ -152,6 +152,11 @@ absl::Status RemoveInSteps(FileSystem& fs, const std::string& path);
 // temporary file beside it, Sync, Rename, SyncDir. Durable on return.
 absl::Status WriteFileAtomically(FileSystem& fs, const std::string& path, absl::string_view data);
 
+// The names in a directory; none if it cannot be listed.
+inline std::vector<std::string> ListOrNone(FileSystem& fs, const std::string& directory) {
+  return fs.List(directory).value_or(std::vector<std::string>());
+}
+
 // "a/b" from "a" and "b", "/b" from "/" and "b".
 std::string JoinPath(absl::string_view folder, absl::string_view name);
 // "a/b" of "a/b/c"; "." if there is no slash.

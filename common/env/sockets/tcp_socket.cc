@@ -36,29 +36,13 @@ constexpr int kUserTimeoutMs = 20'000;
 constexpr int kKeepaliveIdleSeconds = 60;
 constexpr int kKeepaliveIntervalSeconds = 10;
 
-TcpEndpoint FromSocketAddress(const sockaddr* address) {
-  TcpEndpoint endpoint;
-  if (address->sa_family == AF_INET) {
-    const auto* v4 = reinterpret_cast<const sockaddr_in*>(address);
-    endpoint = {.family = AF_INET, .ip = {v4->sin_addr.s_addr}, .port = ntohs(v4->sin_port)};
-  } else if (address->sa_family == AF_INET6) {
-    const auto* v6 = reinterpret_cast<const sockaddr_in6*>(address);
-    endpoint = {.family = AF_INET6, .scope = v6->sin6_scope_id, .port = ntohs(v6->sin6_port)};
-    std::memcpy(endpoint.ip, &v6->sin6_addr, sizeof endpoint.ip);
-    if (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr)) {
-      endpoint = {.family = AF_INET, .ip = {endpoint.ip[3]}, .port = endpoint.port};
-    }
-  }
-  return endpoint;
-}
-
 template <typename Query>
 std::optional<TcpEndpoint> EndpointOf(int socket, Query query) {
   sockaddr_storage storage = {};
   socklen_t bytes = sizeof storage;
   auto* const address = reinterpret_cast<sockaddr*>(&storage);
   if (query(socket, address, &bytes) != 0) return std::nullopt;
-  return FromSocketAddress(address);
+  return TcpEndpoint::Of(address);
 }
 
 void SetOption(const OwnedDescriptor& socket, int level, int name, int value) {
@@ -126,16 +110,30 @@ std::vector<TcpEndpoint> Resolve(absl::string_view host) {
   if (getaddrinfo(std::string(host).c_str(), nullptr, &wanted, &found) != 0) return {};
   std::vector<TcpEndpoint> endpoints;
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
-    const TcpEndpoint endpoint = FromSocketAddress(one->ai_addr);
-    if (std::find(endpoints.begin(), endpoints.end(), endpoint) == endpoints.end()) {
-      endpoints.push_back(endpoint);
-    }
+    const TcpEndpoint endpoint = TcpEndpoint::Of(one->ai_addr);
+    if (!std::ranges::contains(endpoints, endpoint)) endpoints.push_back(endpoint);
   }
   freeaddrinfo(found);
   return endpoints;
 }
 
 }  // namespace
+
+TcpEndpoint TcpEndpoint::Of(const sockaddr* address) {
+  TcpEndpoint endpoint;
+  if (address->sa_family == AF_INET) {
+    const auto* v4 = reinterpret_cast<const sockaddr_in*>(address);
+    endpoint = {.family = AF_INET, .ip = {v4->sin_addr.s_addr}, .port = ntohs(v4->sin_port)};
+  } else if (address->sa_family == AF_INET6) {
+    const auto* v6 = reinterpret_cast<const sockaddr_in6*>(address);
+    endpoint = {.family = AF_INET6, .scope = v6->sin6_scope_id, .port = ntohs(v6->sin6_port)};
+    std::memcpy(endpoint.ip, &v6->sin6_addr, sizeof endpoint.ip);
+    if (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr)) {
+      endpoint = {.family = AF_INET, .ip = {endpoint.ip[3]}, .port = endpoint.port};
+    }
+  }
+  return endpoint;
+}
 
 bool TcpEndpoint::IsLoopback() const {
   if (family == AF_INET) return ntohl(ip[0]) >> 24 == IN_LOOPBACKNET;

@@ -23,6 +23,8 @@ struct TcpEndpoint {
   uint32_t scope = 0;   // the interface of a link-local IPv6 address
   uint16_t port = 0;
 
+  static TcpEndpoint Of(const sockaddr* address);
+
   bool IsLoopback() const;
   bool IsWildcard() const;
   std::string Host() const;      // "10.0.0.1" or "[::1]"

@@ -263,16 +263,13 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
 class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackService {
  public:
   explicit Service(GrpcRaftTransport& transport)
-      : transport_(transport),
-        options_(transport.options_),
-        executor_(transport.executor_),
-        shared_(std::make_shared<Shared>()) {}
+      : transport_(transport), options_(transport.options_), executor_(transport.executor_) {}
 
-  void SetReceiver(Receiver receiver) { shared_->receiver = std::move(receiver); }
+  void SetReceiver(Receiver receiver) { receiver_ = std::move(receiver); }
 
   bool IsDisconnected(NodeId peer) const {
-    const auto stream = shared_->open.find(peer);
-    return stream != shared_->open.end() && stream->second.expired();
+    const auto stream = open_.find(peer);
+    return stream != open_.end() && stream->second.expired();
   }
 
   grpc::ServerReadReactor<v1::RaftEnvelope>* Exchange(grpc::CallbackServerContext* context,
@@ -288,12 +285,6 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
   }
 
  private:
-  struct Shared {
-    Receiver receiver;                           // on the executor only
-    std::map<NodeId, uint64_t> newest;           // on the executor only: a sender's newest stream
-    std::map<NodeId, std::weak_ptr<void>> open;  // likewise: expires with that stream
-  };
-
   class Reader final : public grpc::ServerReadReactor<v1::RaftEnvelope> {
    public:
     explicit Reader(Service& service) : service_(service), number_(++service.streams_) {}
@@ -322,15 +313,14 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
     void OnDone() override { delete this; }
 
     void Deliver() {
-      Shared& shared = *service_.shared_;
       const NodeId from(message_.from());
-      uint64_t& newest = shared.newest[from];
-      if (number_ > newest) shared.open[from] = open_;
+      uint64_t& newest = service_.newest_[from];
+      if (number_ > newest) service_.open_[from] = open_;
       newest = std::max(newest, number_);
-      if (newest == number_ && shared.receiver) {
+      if (newest == number_ && service_.receiver_) {
         service_.transport_.OnSenderAddress(from, message_.from_address(),
                                             message_.from_address_version());
-        shared.receiver(from, std::move(*message_.mutable_payload()));
+        service_.receiver_(from, std::move(*message_.mutable_payload()));
       }
       if (newest == number_) {
         ReadNext();
@@ -384,7 +374,9 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
   GrpcRaftTransport& transport_;
   const GrpcRaftTransportOptions& options_;
   Executor& executor_;
-  const std::shared_ptr<Shared> shared_;
+  Receiver receiver_;                           // on the executor only
+  std::map<NodeId, uint64_t> newest_;           // on the executor only: a sender's newest stream
+  std::map<NodeId, std::weak_ptr<void>> open_;  // likewise: expires with that stream
   std::atomic<uint64_t> streams_ = 0;
   std::atomic<int64_t> last_refused_ = -1;  // a sender's node id
 };

@@ -85,8 +85,6 @@ absl::Status FormatMemberFromImages(FileSystem& fs, const std::string& directory
       return snapshots.WritePage(id, name, 0, image);
     };
     RETURN_IF_ERROR(write_images(add));
-    std::sort(files.begin(), files.end(),
-              [](const SnapshotFile& a, const SnapshotFile& b) { return a.name < b.name; });
     RETURN_IF_ERROR(snapshots.CommitSnapshot(id, std::move(files)).status());
     // Without the reset, a damaged snapshot would open as an empty log.
     return wal->Write(

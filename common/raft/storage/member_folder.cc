@@ -81,52 +81,6 @@ uint32_t IntactFormat(absl::string_view text) {
   return intact ? format : 0;
 }
 
-// Strict: what Encode would not write is not read.
-absl::StatusOr<MemberIdentity> Decode(const std::string& path, const std::string& text) {
-  const absl::Status damaged = absl::DataLossError(absl::StrCat(path, " is damaged"));
-  MemberIdentity identity;
-  identity.format = IntactFormat(text);
-  if (identity.format > kMemberFormatMembership) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        path, " has format ", identity.format, ", but this release supports formats up to ",
-        kMemberFormatMembership, ": run a newer release"));
-  }
-  std::vector<std::string> voters;
-  uint32_t group = 0;
-  uint32_t node = 0;
-  bool numbers = true;
-  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
-    const std::pair<absl::string_view, absl::string_view> field =
-        absl::StrSplit(line, absl::MaxSplits(' ', 1));
-    if (field.first == "service") {
-      identity.service = std::string(field.second);
-    } else if (field.first == "cluster") {
-      identity.cluster_id = std::string(field.second);
-    } else if (field.first == "shards") {
-      numbers = numbers && absl::SimpleAtoi(field.second, &identity.shard_count);
-    } else if (field.first == "group") {
-      numbers = numbers && absl::SimpleAtoi(field.second, &group);
-    } else if (field.first == "node") {
-      numbers = numbers && absl::SimpleAtoi(field.second, &node);
-    } else if (field.first == "voter") {
-      voters.emplace_back(field.second);
-    } else if (field.first == "joined") {
-      identity.joined = true;
-    }
-  }
-  identity.group = GroupId(group);
-  identity.node = NodeId(node);
-  auto parsed = ParseVoters(voters);
-  if (!numbers || !parsed.ok()) {
-    return damaged;
-  }
-  identity.voters = *std::move(parsed);
-  if (!Validate(identity).ok() || Encode(identity) != text) {
-    return damaged;
-  }
-  return identity;
-}
-
 absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
   for (const std::string& name : names) {
@@ -174,13 +128,9 @@ absl::Status RaiseFormat(FileSystem& fs, const std::string& folder, uint32_t for
 }  // namespace
 
 const std::string& MemberIdentity::address() const {
-  for (const MasterEndpoint& voter : voters) {
-    if (voter.node == node) {
-      return voter.address;
-    }
-  }
-  CHECK(false) << "node " << node << " is no voter";
-  return service;
+  const auto own = std::ranges::find(voters, node, &MasterEndpoint::node);
+  CHECK(own != voters.end()) << "node " << node << " is no voter";
+  return own->address;
 }
 
 std::map<NodeId, std::string> MemberIdentity::Addresses() const {
@@ -192,12 +142,8 @@ std::map<NodeId, std::string> MemberIdentity::Addresses() const {
 }
 
 std::string MemberIdentity::AddressOf(NodeId id) const {
-  for (const MasterEndpoint& voter : voters) {
-    if (voter.node == id) {
-      return voter.address;
-    }
-  }
-  return "";
+  const auto voter = std::ranges::find(voters, id, &MasterEndpoint::node);
+  return voter == voters.end() ? "" : voter->address;
 }
 
 absl::StatusOr<std::vector<MasterEndpoint>> ParseVoters(const std::vector<std::string>& voters) {
@@ -220,8 +166,7 @@ absl::StatusOr<std::vector<MasterEndpoint>> ParseVoters(const std::vector<std::s
   for (const v1::MasterAddress& master : group.masters()) {
     parsed.push_back({NodeId(master.node_id()), master.address()});
   }
-  std::sort(parsed.begin(), parsed.end(),
-            [](const MasterEndpoint& a, const MasterEndpoint& b) { return a.node < b.node; });
+  std::ranges::sort(parsed, {}, &MasterEndpoint::node);
   return parsed;
 }
 
@@ -252,14 +197,56 @@ absl::Status ChangeVoters(FileSystem& fs, const std::string& folder, MemberIdent
   return WriteFileAtomically(fs, IdentityPath(folder), Encode(identity));
 }
 
+// Strict: what Encode would not write is not read.
 absl::StatusOr<MemberIdentity> DecodeMemberIdentity(const std::string& path,
                                                     const std::string& text) {
-  return Decode(path, text);
+  const absl::Status damaged = absl::DataLossError(absl::StrCat(path, " is damaged"));
+  MemberIdentity identity;
+  identity.format = IntactFormat(text);
+  if (identity.format > kMemberFormatMembership) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        path, " has format ", identity.format, ", but this release supports formats up to ",
+        kMemberFormatMembership, ": run a newer release"));
+  }
+  std::vector<std::string> voters;
+  uint32_t group = 0;
+  uint32_t node = 0;
+  bool numbers = true;
+  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
+    const std::pair<absl::string_view, absl::string_view> field =
+        absl::StrSplit(line, absl::MaxSplits(' ', 1));
+    if (field.first == "service") {
+      identity.service = std::string(field.second);
+    } else if (field.first == "cluster") {
+      identity.cluster_id = std::string(field.second);
+    } else if (field.first == "shards") {
+      numbers = numbers && absl::SimpleAtoi(field.second, &identity.shard_count);
+    } else if (field.first == "group") {
+      numbers = numbers && absl::SimpleAtoi(field.second, &group);
+    } else if (field.first == "node") {
+      numbers = numbers && absl::SimpleAtoi(field.second, &node);
+    } else if (field.first == "voter") {
+      voters.emplace_back(field.second);
+    } else if (field.first == "joined") {
+      identity.joined = true;
+    }
+  }
+  identity.group = GroupId(group);
+  identity.node = NodeId(node);
+  auto parsed = ParseVoters(voters);
+  if (!numbers || !parsed.ok()) {
+    return damaged;
+  }
+  identity.voters = *std::move(parsed);
+  if (!Validate(identity).ok() || Encode(identity) != text) {
+    return damaged;
+  }
+  return identity;
 }
 
 absl::StatusOr<MemberIdentity> ReadMemberIdentity(FileSystem& fs, const std::string& folder) {
   ASSIGN_OR_RETURN(const std::string text, ReadFile(fs, IdentityPath(folder), kIdentityBytesMax));
-  return Decode(IdentityPath(folder), text);
+  return DecodeMemberIdentity(IdentityPath(folder), text);
 }
 
 absl::Status MarkCurrentFormat(FileSystem& fs, const std::string& folder) {

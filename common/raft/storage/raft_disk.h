@@ -159,9 +159,7 @@ struct RaftDisk {
     RETURN_IF_ERROR(
         reserve.Spend(kFileOverheadBytes, [&] { return marker.BeforeCommitting(files); }));
     return reserve.Spend(files.size() * 64 + kFileOverheadBytes, [&] {
-      return configuration.has_value()
-                 ? snapshots.CommitSnapshot(id, files, *configuration).status()
-                 : snapshots.CommitSnapshot(id, files).status();
+      return snapshots.CommitSnapshot(id, files, configuration).status();
     });
   }
 

@@ -188,14 +188,6 @@ absl::Status SnapshotStore::CheckOwner(const SnapshotManifest& manifest) const {
              : absl::FailedPreconditionError("snapshot of a group with other voters");
 }
 
-absl::StatusOr<SnapshotStore::Found> SnapshotStore::FindNewest() {
-  return Find(/*salvageable=*/false);
-}
-
-absl::StatusOr<SnapshotStore::Found> SnapshotStore::FindSalvageable() {
-  return Find(/*salvageable=*/true);
-}
-
 absl::StatusOr<SnapshotStore::Found> SnapshotStore::Find(bool salvageable) {
   if (!fs_.Exists(folder_).value_or(true)) return Found();  // a copy may lack empty directories
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(folder_));
@@ -235,20 +227,14 @@ absl::Status SnapshotStore::WritePage(SnapshotId id, const std::string& name, ui
   return file->Sync();
 }
 
-absl::StatusOr<SnapshotManifest> SnapshotStore::CommitSnapshot(SnapshotId id,
-                                                               std::vector<SnapshotFile> files) {
-  return CommitSnapshot(id, std::move(files), owner_.configuration);
-}
-
-absl::StatusOr<SnapshotManifest> SnapshotStore::CommitSnapshot(SnapshotId id,
-                                                               std::vector<SnapshotFile> files,
-                                                               std::string configuration) {
-  std::sort(files.begin(), files.end(),
-            [](const SnapshotFile& a, const SnapshotFile& b) { return a.name < b.name; });
+absl::StatusOr<SnapshotManifest> SnapshotStore::CommitSnapshot(
+    SnapshotId id, std::vector<SnapshotFile> files,
+    const std::optional<std::string>& configuration) {
+  std::ranges::sort(files, {}, &SnapshotFile::name);
   SnapshotManifest manifest{.id = id,
                             .cluster_id = owner_.cluster_id,
                             .group = owner_.group,
-                            .configuration = std::move(configuration),
+                            .configuration = configuration.value_or(owner_.configuration),
                             .files = std::move(files)};
   RETURN_IF_ERROR(fs_.SyncDir(folder_));
   RETURN_IF_ERROR(WriteFileAtomically(fs_, ManifestPath(id), EncodeManifest(manifest)));
@@ -298,10 +284,6 @@ absl::Status SnapshotStore::RemoveUnnamedTables() {
   return RemoveAllBut({all.begin(), all.end()});
 }
 
-absl::Status SnapshotStore::RemoveAllBut(const std::vector<SnapshotId>& kept) {
-  return RemoveAllBut(kept, [](const std::string&) { return false; });
-}
-
 absl::Status SnapshotStore::RemoveAllBut(const std::vector<SnapshotId>& kept,
                                          const std::function<bool(const std::string&)>& is_needed) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(folder_));
@@ -320,7 +302,7 @@ absl::Status SnapshotStore::RemoveAllBut(const std::vector<SnapshotId>& kept,
   }
   const auto doomed = [&](const std::string& name) {
     if (store::IsTableName(name)) {
-      return all_known && !named.contains(name) && !is_needed(name);
+      return all_known && !named.contains(name) && !(is_needed && is_needed(name));
     }
     const std::optional<SnapshotId> id = IdOf(name);
     return !id.has_value() || std::find(kept.begin(), kept.end(), *id) == kept.end();

@@ -79,9 +79,9 @@ class SnapshotStore {
   };
   // Reads every image of the newest snapshot once, and the first of its tables; of the others it
   // checks the length. Errors only of the folder itself.
-  absl::StatusOr<Found> FindNewest();
+  absl::StatusOr<Found> FindNewest() { return Find(/*salvageable=*/false); }
   // The same, but a table only has to be there with its length.
-  absl::StatusOr<Found> FindSalvageable();
+  absl::StatusOr<Found> FindSalvageable() { return Find(/*salvageable=*/true); }
 
   // Writes a page of an image, behind the one before (the first at 0, and an empty image has that, too).
   // Durable on return, since what is written in one go at the end keeps the log waiting for its own
@@ -97,10 +97,10 @@ class SnapshotStore {
   absl::Status CheckOwner(const SnapshotManifest& manifest) const;
 
   // Makes the snapshot of these images (all written) exist. Durable on return.
-  absl::StatusOr<SnapshotManifest> CommitSnapshot(SnapshotId id, std::vector<SnapshotFile> files);
-  // The same for a snapshot that was fetched, and keeps the configuration of its source.
-  absl::StatusOr<SnapshotManifest> CommitSnapshot(SnapshotId id, std::vector<SnapshotFile> files,
-                                                  std::string configuration);
+  // One that was fetched keeps the `configuration` of its source.
+  absl::StatusOr<SnapshotManifest> CommitSnapshot(
+      SnapshotId id, std::vector<SnapshotFile> files,
+      const std::optional<std::string>& configuration = std::nullopt);
 
   // One image, verified, in memory as a whole. DATA_LOSS if it is not what the manifest says.
   absl::StatusOr<std::string> ReadImage(SnapshotId id, const SnapshotFile& file);
@@ -115,10 +115,9 @@ class SnapshotStore {
                                 size_t bytes);
 
   // Removes every file of the folder that does not belong to one of `kept`.
-  absl::Status RemoveAllBut(const std::vector<SnapshotId>& kept);
-  // The same, but also keeps the tables for which `is_needed` is true.
+  // It also keeps the tables for which `is_needed` is true.
   absl::Status RemoveAllBut(const std::vector<SnapshotId>& kept,
-                            const std::function<bool(const std::string&)>& is_needed);
+                            const std::function<bool(const std::string&)>& is_needed = nullptr);
   // Removes the tables that no manifest names. Requires: no database is open.
   absl::Status RemoveUnnamedTables();
 

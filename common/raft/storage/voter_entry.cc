@@ -21,12 +21,7 @@ void PutEnd(std::string* out, const LogEnd& end) {
   PutU64(out, end.index);
 }
 
-LogEnd ReadEnd(ByteReader& in) {
-  LogEnd end;
-  end.term = in.U64();
-  end.index = in.U64();
-  return end;
-}
+LogEnd ReadEnd(ByteReader& in) { return {.term = in.U64(), .index = in.U64()}; }
 
 }  // namespace
 

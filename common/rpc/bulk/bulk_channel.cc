@@ -84,9 +84,6 @@ void TuneBulkMemory() {
   mallopt(M_ARENA_MAX, 2);
 }
 
-BulkChannelPool::BulkChannelPool(size_t idle_max, absl::Duration connect_timeout)
-    : idle_max_(idle_max), connect_timeout_(connect_timeout) {}
-
 BulkChannelPool::Lease& BulkChannelPool::Lease::operator=(Lease&& other) noexcept {
   Release();
   pool_ = std::exchange(other.pool_, nullptr);
@@ -106,7 +103,7 @@ void BulkChannelPool::Lease::Release() {
   channel_.reset();
 }
 
-BulkChannelPool::Lease BulkChannelPool::Take(const std::string& address) {
+BulkChannelPool::Lease BulkChannelPool::Take(const std::string& address, bool reuses) {
   Lease lease;
   lease.pool_ = this;
   lease.address_ = address;
@@ -119,7 +116,7 @@ BulkChannelPool::Lease BulkChannelPool::Take(const std::string& address) {
   for (auto it = idle_.begin(); it != idle_.end() && lease.channel_ == nullptr;) {
     const auto next = std::next(it);
     if (it->first == address) {
-      if (it->second->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
+      if (reuses && it->second->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
         lease.channel_ = std::move(it->second);
         lease.reused_ = true;
         idle_.erase(it);
@@ -132,26 +129,6 @@ BulkChannelPool::Lease BulkChannelPool::Take(const std::string& address) {
   if (lease.channel_ == nullptr) {
     lease.channel_ = MakeBulkChannel(address, connect_timeout_);
   }
-  return lease;
-}
-
-BulkChannelPool::Lease BulkChannelPool::TakeNew(const std::string& address) {
-  Idle dropped;
-  {
-    absl::MutexLock lock(&mu_);
-    for (auto it = idle_.begin(); it != idle_.end();) {
-      const auto next = std::next(it);
-      if (it->first == address) {
-        dropped.splice(dropped.end(), idle_, it);
-      }
-      it = next;
-    }
-  }
-  Lease lease;
-  lease.pool_ = this;
-  lease.address_ = address;
-  lease.dial_generation_ = DialGeneration();
-  lease.channel_ = MakeBulkChannel(address, connect_timeout_);
   return lease;
 }
 

@@ -36,7 +36,8 @@ void TuneBulkMemory();
 class BulkChannelPool {
  public:
   // `connect_timeout`: of each attempt to open a connection.
-  BulkChannelPool(size_t idle_max, absl::Duration connect_timeout);
+  BulkChannelPool(size_t idle_max, absl::Duration connect_timeout)
+      : idle_max_(idle_max), connect_timeout_(connect_timeout) {}
 
   class Lease {
    public:
@@ -63,12 +64,13 @@ class BulkChannelPool {
   };
 
   // A channel to "host:port": connected already, or new and connecting at the first call.
-  Lease Take(const std::string& address);
+  Lease Take(const std::string& address) { return Take(address, /*reuses=*/true); }
   // A new one, and idle ones to that address are dropped: for when one of them proved dead.
-  Lease TakeNew(const std::string& address);
+  Lease TakeNew(const std::string& address) { return Take(address, /*reuses=*/false); }
 
  private:
   using Idle = std::list<std::pair<std::string, std::shared_ptr<grpc::Channel>>>;
+  Lease Take(const std::string& address, bool reuses);
   void Return(std::string address, std::shared_ptr<grpc::Channel> channel,
               uint64_t dial_generation);
 

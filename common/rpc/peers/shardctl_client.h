@@ -133,9 +133,6 @@ class ShardctlClient {
   absl::StatusOr<v1::WatchPoolResponse> WatchPool(const v1::WatchPoolRequest& request) {
     return Call<v1::WatchPoolResponse>(request);
   }
-  absl::StatusOr<v1::ListPoolsResponse> ListPools() {
-    return Call<v1::ListPoolsResponse>(v1::ListPoolsRequest());
-  }
   absl::StatusOr<v1::RemovePoolServerResponse> RemovePoolServer(
       const v1::RemovePoolServerRequest& request) {
     auto response = Call<v1::RemovePoolServerResponse>(request);

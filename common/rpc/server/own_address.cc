@@ -7,7 +7,6 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -22,7 +21,8 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/steady_condition.h"
+#include "common/env/semaphore.h"
+#include "common/env/sockets/tcp_socket.h"
 #include "common/rpc/peers/health_check.h"
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
@@ -38,34 +38,13 @@ struct IpAddress {
   sockaddr_storage bytes{};
   socklen_t size = 0;
 
-  in6_addr AsIpv6() const {
-    in6_addr out{};
-    if (bytes.ss_family == AF_INET6) {
-      return reinterpret_cast<const sockaddr_in6*>(&bytes)->sin6_addr;
-    }
-    out.s6_addr[10] = out.s6_addr[11] = 0xFF;  // IPv4, mapped
-    std::memcpy(&out.s6_addr[12], &reinterpret_cast<const sockaddr_in*>(&bytes)->sin_addr, 4);
-    return out;
-  }
-  bool IsEveryInterface() const {
-    const in6_addr ip = AsIpv6();
-    static constexpr uint8_t kZeros[4] = {};
-    return IN6_IS_ADDR_UNSPECIFIED(&ip) ||
-           (IN6_IS_ADDR_V4MAPPED(&ip) && std::memcmp(&ip.s6_addr[12], kZeros, 4) == 0);
-  }
-  bool IsLoopback() const {
-    const in6_addr ip = AsIpv6();
-    return IN6_IS_ADDR_LOOPBACK(&ip) || (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr[12] == 127);
-  }
+  const sockaddr* address() const { return reinterpret_cast<const sockaddr*>(&bytes); }
+  bool IsEveryInterface() const { return TcpEndpoint::Of(address()).IsWildcard(); }
+  bool IsLoopback() const { return TcpEndpoint::Of(address()).IsLoopback(); }
   // An interface of this machine has it.
   bool IsOurs() const {
-    const int probe = ::socket(bytes.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    const bool bound =
-        probe >= 0 && ::bind(probe, reinterpret_cast<const sockaddr*>(&bytes), size) == 0;
-    if (probe >= 0) {
-      ::close(probe);
-    }
-    return bound;
+    const OwnedDescriptor probe(::socket(bytes.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    return probe.get() >= 0 && ::bind(probe.get(), address(), size) == 0;
   }
 };
 
@@ -85,9 +64,7 @@ std::vector<IpAddress> Resolve(absl::string_view address, absl::Duration patienc
     if (error != EAI_AGAIN || RealClock().SteadyNow() - begun > patience) {
       return {};
     }
-    absl::Mutex mu;
-    absl::MutexLock lock(&mu);
-    SteadyCondition().WaitFor(mu, kResolvePause, [] { return false; });
+    Semaphore().WaitFor(kResolvePause);
   }
   std::vector<IpAddress> addresses;
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
@@ -103,10 +80,7 @@ std::vector<IpAddress> Resolve(absl::string_view address, absl::Duration patienc
 std::string ControllerElsewhere(const std::vector<std::string>& controllers) {
   for (const std::string& controller : controllers) {
     const std::vector<IpAddress> ips = Resolve(controller, absl::ZeroDuration());
-    if (!ips.empty() &&
-        std::none_of(ips.begin(), ips.end(), [](const IpAddress& ip) { return ip.IsOurs(); })) {
-      return controller;
-    }
+    if (!ips.empty() && std::ranges::none_of(ips, &IpAddress::IsOurs)) return controller;
   }
   return "";
 }
@@ -124,7 +98,7 @@ std::string HostText(const sockaddr& address) {
 absl::Status AskForToken(const GrpcServer& server, const std::vector<IpAddress>& ips, int port) {
   absl::Status status;
   for (const IpAddress& ip : ips) {
-    const std::string host = HostText(*reinterpret_cast<const sockaddr*>(&ip.bytes));
+    const std::string host = HostText(*ip.address());
     status = AskHealth(absl::StrCat(host, ":", port), server.token(), kCallTimeout).status();
     if (!absl::IsUnavailable(status)) break;
   }
@@ -146,36 +120,30 @@ std::string DefaultRouteInterface() {
 }  // namespace
 
 bool IsOwnHost(const std::string& address) {
-  const std::vector<IpAddress> ips = Resolve(address, absl::ZeroDuration());
-  return std::any_of(ips.begin(), ips.end(), [](const IpAddress& ip) { return ip.IsOurs(); });
+  return std::ranges::any_of(Resolve(address, absl::ZeroDuration()), &IpAddress::IsOurs);
 }
 
 bool CanListenOn(const std::string& address) {
   const uint16_t port = PortOfAddress(address);
   for (IpAddress& ip : Resolve(address, absl::ZeroDuration())) {
     reinterpret_cast<sockaddr_in*>(&ip.bytes)->sin_port = htons(port);  // same place in IPv6
-    const int probe = ::socket(ip.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (probe < 0) continue;
+    const OwnedDescriptor probe(::socket(ip.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    if (probe.get() < 0) continue;
     const int on = 1;
-    ::setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    const bool bound = ::bind(probe, reinterpret_cast<const sockaddr*>(&ip.bytes), ip.size) == 0;
-    ::close(probe);
-    if (bound) return true;
+    ::setsockopt(probe.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (::bind(probe.get(), ip.address(), ip.size) == 0) return true;
   }
   return false;
 }
 
 absl::StatusOr<std::string> HostTowards(const std::string& address) {
   for (const IpAddress& ip : Resolve(address, kResolvePatience)) {
-    const int probe = ::socket(ip.bytes.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (probe < 0) continue;
-    sockaddr_storage own{};
-    socklen_t size = sizeof own;
-    const bool routed =
-        ::connect(probe, reinterpret_cast<const sockaddr*>(&ip.bytes), ip.size) == 0 &&
-        ::getsockname(probe, reinterpret_cast<sockaddr*>(&own), &size) == 0;
-    ::close(probe);
-    if (routed) return HostText(*reinterpret_cast<const sockaddr*>(&own));
+    const OwnedDescriptor probe(::socket(ip.bytes.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    IpAddress own{.size = sizeof(sockaddr_storage)};
+    if (probe.get() >= 0 && ::connect(probe.get(), ip.address(), ip.size) == 0 &&
+        ::getsockname(probe.get(), reinterpret_cast<sockaddr*>(&own.bytes), &own.size) == 0) {
+      return HostText(*own.address());
+    }
   }
   return absl::UnavailableError(absl::StrCat("this machine has no route to ", address));
 }
@@ -209,13 +177,10 @@ absl::Status CheckOwnAddress(const GrpcServer& server, const OwnAddress& own) {
   if (ips.empty()) {
     return refuse("the host name cannot be resolved");
   }
-  const auto all = [&ips](bool (IpAddress::*is)() const) {
-    return std::all_of(ips.begin(), ips.end(), [is](const IpAddress& ip) { return (ip.*is)(); });
-  };
-  if (all(&IpAddress::IsEveryInterface)) {
+  if (std::ranges::all_of(ips, &IpAddress::IsEveryInterface)) {
     return refuse("it is a wildcard address");
   }
-  const bool loopback = all(&IpAddress::IsLoopback);
+  const bool loopback = std::ranges::all_of(ips, &IpAddress::IsLoopback);
   if (const std::string controller = loopback ? ControllerElsewhere(own.controllers) : "";
       !controller.empty()) {
     return refuse(absl::StrCat("it is a loopback address, and the shard controller at ", controller,
@@ -230,7 +195,7 @@ absl::Status CheckOwnAddress(const GrpcServer& server, const OwnAddress& own) {
     return refuse("a different server responds at that address");
   }
   if (absl::IsUnavailable(answer) &&
-      (loopback || (port == server.port() && all(&IpAddress::IsOurs)))) {
+      (loopback || (port == server.port() && std::ranges::all_of(ips, &IpAddress::IsOurs)))) {
     return refuse(absl::StrCat("nothing responds at that address; this server listens on ",
                                server.address()));
   }

@@ -151,11 +151,10 @@ void TrustAgent::Apply() {
 
 void TrustAgent::Start(Cluster cluster) {
   cluster_ = std::move(cluster);
-  ShardctlClientOptions options;
-  options.addresses = cluster_.controllers;
-  options.cluster_id = cluster_.id;
-  options.total_timeout = kTrustCallTimeout;
-  controller_ = std::make_unique<ShardctlClient>(std::move(options));
+  controller_ =
+      std::make_unique<ShardctlClient>(ShardctlClientOptions{.addresses = cluster_.controllers,
+                                                             .cluster_id = cluster_.id,
+                                                             .total_timeout = kTrustCallTimeout});
   channels_ = std::make_unique<ChannelPool>();
   job_.Start({.name = "trust",
               .interval = kTrustPollInterval,

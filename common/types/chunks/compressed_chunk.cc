@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/internal/endian.h"
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
@@ -99,11 +100,7 @@ void AppendIndexWord(uint64_t word, std::string& index) {
 }
 
 uint32_t IndexWordAt(absl::string_view index, uint64_t offset) {
-  uint32_t word = 0;
-  for (uint32_t i = 0; i < 4; ++i) {
-    word |= uint32_t{static_cast<uint8_t>(index[offset + i])} << (8 * i);
-  }
-  return word;
+  return absl::little_endian::Load32(index.data() + offset);
 }
 
 std::string IndexFooter(const CompressedChunk& chunk, absl::string_view entries) {

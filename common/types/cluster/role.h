@@ -12,17 +12,8 @@ namespace ballast {
 enum class Role { kNone, kClient, kNode, kAdministrator };
 
 inline std::string RoleName(Role role) {
-  switch (role) {
-    case Role::kClient:
-      return "client";
-    case Role::kNode:
-      return "node";
-    case Role::kAdministrator:
-      return "administrator";
-    case Role::kNone:
-      break;
-  }
-  return "none";
+  constexpr const char* kNames[] = {"none", "client", "node", "administrator"};
+  return kNames[static_cast<int>(role)];
 }
 
 // Empty for any other text, "none" included.

@@ -42,11 +42,9 @@ absl::StatusOr<ShardConfig> Completed(ShardConfig config, const Proto& proto) {
     for (const v1::MasterAddress& master : group.masters()) {
       members.masters.push_back({NodeId(master.node_id()), master.address()});
     }
-    std::sort(members.masters.begin(), members.masters.end(),
-              [](const MasterEndpoint& a, const MasterEndpoint& b) { return a.node < b.node; });
-    const auto place = std::partition_point(
-        config.groups.begin(), config.groups.end(),
-        [&](const GroupMembers& other) { return other.group < members.group; });
+    std::ranges::sort(members.masters, {}, &MasterEndpoint::node);
+    const auto place =
+        std::ranges::lower_bound(config.groups, members.group, {}, &GroupMembers::group);
     config.groups.insert(place, std::move(members));
   }
   for (size_t shard = 0; shard < config.owners.size(); ++shard) {
@@ -70,8 +68,7 @@ absl::StatusOr<ShardConfig> Completed(ShardConfig config, const Proto& proto) {
 }  // namespace
 
 const GroupMembers* ShardConfig::FindGroup(GroupId id) const {
-  const auto it = std::lower_bound(groups.begin(), groups.end(), id,
-                                   [](const GroupMembers& g, GroupId i) { return g.group < i; });
+  const auto it = std::ranges::lower_bound(groups, id, {}, &GroupMembers::group);
   return it != groups.end() && it->group == id ? &*it : nullptr;
 }
 

@@ -21,8 +21,8 @@
 #include "common/rpc/peers/patience.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/retry_policy.h"
+#include "common/rpc/server/direct_call.h"
 #include "common/rpc/server/grpc_server.h"
-#include "common/rpc/status_bridge.h"
 #include "common/rpc/trust/process_security.h"
 #include "common/rpc/unary_call.h"
 #include "common/security/crypto.h"
@@ -542,9 +542,7 @@ grpc::ServerUnaryReactor* DrainService::DrainNode(grpc::CallbackServerContext* c
                                                   v1::DrainNodeResponse* response) {
   const absl::StatusOr<bool> drained = Poll(*context, request->node_id());
   response->set_drained(drained.value_or(false));
-  grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
-  reactor->Finish(ToGrpc(drained.status()));
-  return reactor;
+  return FinishNow(context, drained.status());
 }
 
 absl::StatusOr<bool> DrainService::Poll(grpc::CallbackServerContext& context, uint32_t node_id) {

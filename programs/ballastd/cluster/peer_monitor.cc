@@ -31,15 +31,6 @@ constexpr absl::Duration kMajorityReportInterval = absl::Seconds(10);
 constexpr absl::Duration kPortTestInterval = absl::Seconds(5);
 constexpr absl::Duration kMonitorTimeout = absl::Seconds(2);
 
-ShardctlClientOptions MonitorClientOptions(const std::vector<std::string>& controllers,
-                                           const std::string& cluster_id) {
-  ShardctlClientOptions options;
-  options.addresses = controllers;
-  options.cluster_id = cluster_id;
-  options.total_timeout = kMonitorTimeout;
-  return options;
-}
-
 // A node that is no member of the group does not hear its leader.
 bool LacksLeader(const v1::GetMembersResponse& group) {
   return group.leader_address().empty() && client::FindMember(group, group.node_id()) != nullptr;
@@ -53,7 +44,9 @@ PeerMonitor::PeerMonitor(Options options, const security::SecurityStore& securit
       security_(security),
       controller_(controller),
       master_(master),
-      cluster_(MonitorClientOptions(options_.controllers, controller.identity().cluster_id)) {
+      cluster_({.addresses = options_.controllers,
+                .cluster_id = controller.identity().cluster_id,
+                .total_timeout = kMonitorTimeout}) {
   job_.Start({.name = "peers", .interval = kMonitorInterval}, [this] { return Tick(); });
 }
 

@@ -244,7 +244,7 @@ void SurvivorState::DropCaches() {
   for (const mirror::DiskState& disk : mirror_.states()) {
     if (disk.role == mirror::Role::kOut) continue;
     const std::string directory = SecurityDirectoryOn(disk.path);
-    std::vector<std::string> paths = fs_->List(directory).value_or(std::vector<std::string>());
+    std::vector<std::string> paths = ListOrNone(*fs_, directory);
     for (std::string& name : paths) name = JoinPath(directory, name);
     paths.push_back(JoinPath(disk.path, backup::kAddedDisksName));
     for (const std::string& path : paths) {

@@ -53,7 +53,7 @@ v1::ServerState StateOf(const v1::Registry& registry, const SurveyedDisk& disk) 
 // A clone that has run as this node may have had the disk at another path.
 bool HasStoppedElsewhere(const v1::RegisteredServer& server, const std::string& own_address) {
   constexpr absl::Duration kTimeout = absl::Seconds(3);
-  return HostOf(server.address()) != HostOf(own_address) &&
+  return HostOfAddress(server.address()) != HostOfAddress(own_address) &&
          !shardctl::FindUnreachable({server.address()}, kTimeout).empty();
 }
 

@@ -374,10 +374,7 @@ std::map<std::string, ReturnWatch::Recognize> DiskKeeper::ListAwaitedDisks() con
       };
     }
   }
-  std::vector<std::string> working;
-  for (const SurveyedDisk& disk : survey_.disks) {
-    if (disk.problem.ok()) working.push_back(disk.path);
-  }
+  const std::vector<std::string> working = survey_.UsablePaths();
   for (const auto& [id, added] : absent_) {
     if (survey_.Has(added) || IsRemoved(survey_.registry, id)) continue;
     // By the rule of the start, so that a copy of a store does not take a disk of its original.
@@ -501,15 +498,13 @@ grpc::ServerUnaryReactor* DiskService::AddDisk(grpc::CallbackServerContext* cont
                                                const v1::AddDiskRequest* request,
                                                v1::AddDiskResponse* response) {
   const std::string cluster_id = keeper_.cluster_id();
-  const absl::Status admitted = cluster_id.empty()
-                                    ? absl::UnavailableError("the machine is starting")
-                                    : CheckClusterId(*context, cluster_id);
+  if (cluster_id.empty())
+    return FinishNow(context, absl::UnavailableError("the machine is starting"));
+  if (const absl::Status admitted = CheckClusterId(*context, cluster_id); !admitted.ok()) {
+    return FinishNow(context, admitted);
+  }
   grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
   UnaryAnswer answer(reactor, absl::UnavailableError("the machine is stopping"));
-  if (!admitted.ok()) {
-    answer.Finish(admitted);
-    return reactor;
-  }
   keeper_.AddDisk(*request, /*named=*/false,
                   [answer = std::move(answer),
                    response](const absl::StatusOr<v1::AddDiskResponse>& added) mutable {

@@ -15,6 +15,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -66,7 +67,7 @@ void Prefetch(const std::string& path, int depth) {
   if (absl::EndsWith(path, "reserve") || stat(path.c_str(), &info) != 0) return;
   if (S_ISREG(info.st_mode)) PrefetchFile(path, static_cast<uint64_t>(info.st_size));
   if (!S_ISDIR(info.st_mode) || depth == 0 || absl::EndsWith(path, "/log/snapshot")) return;
-  auto names = PosixFileSystem().List(path).value_or(std::vector<std::string>());
+  auto names = ListOrNone(PosixFileSystem(), path);
   names.resize(std::min(names.size(), kPrefetchedEntriesMax));
   for (const std::string& name : names) Prefetch(JoinPath(path, name), depth - 1);
 }
@@ -182,12 +183,6 @@ void TouchDisk(const std::string& directory) {
   close(file);
 }
 
-DiskProbe::~DiskProbe() {
-  for (const Child& child : children_) {
-    if (child.pipe >= 0) close(child.pipe);
-  }
-}
-
 // Without a process or a descriptor for it, the directory counts as responding.
 void DiskProbe::Start(const std::string& directory) {
   Child& child = children_.emplace_back();
@@ -204,23 +199,19 @@ void DiskProbe::Start(const std::string& directory) {
   child.pid = fork();
   if (child.pid == 0) RunProbeChild(directory, child.hung_file, ends[1]);
   close(ends[1]);
-  if (child.pid < 0) {
-    close(ends[0]);
-  } else {
-    child.pipe = ends[0];
-  }
+  if (OwnedDescriptor reading(ends[0]); child.pid > 0) child.pipe = std::move(reading);
 }
 
 absl::Status DiskProbe::Await() {
-  const auto responded = [](const Child& child) { return child.pipe < 0; };
   // A directory that has had its time is not waited for again.
-  const auto awaited = [](const Child& child) { return child.pipe >= 0 && !child.late; };
+  const auto awaited = [](const Child& child) { return !child.responded() && !child.late; };
   absl::Duration silence;
   while (absl::c_any_of(children_, awaited)) {
     if (IsStopSignalPending()) return absl::CancelledError("stopped");
-    const bool any_disk = std::any_of(
-        children_.begin(), children_.begin() + static_cast<ptrdiff_t>(disks_), responded);
-    const bool half = 2 * absl::c_count_if(children_, responded) >= std::ssize(children_);
+    const bool any_disk =
+        std::ranges::any_of(std::span(children_).first(disks_), &Child::responded);
+    const bool half =
+        2 * std::ranges::count_if(children_, &Child::responded) >= std::ssize(children_);
     if (any_disk && silence >= (half ? kDiskProbeTimeout : kMostDisksTimeout)) break;
     if (silence == kDiskProbeTimeout) {
       LogWarning("ballastd.waits", {{"why", DescribeWait(hung())}});
@@ -239,19 +230,18 @@ bool DiskProbe::Receive() {
   std::vector<pollfd> pipes;
   pipes.reserve(children_.size());
   for (const Child& child : children_) {
-    pipes.push_back({child.hung_file.empty() ? child.pipe : -1, POLLIN, 0});
+    pipes.push_back({child.hung_file.empty() ? child.pipe.get() : -1, POLLIN, 0});
   }
   if (poll(pipes.data(), pipes.size(), kProbeSliceMs) <= 0) return false;
   for (size_t i = 0; i < pipes.size(); ++i) {
     if (pipes[i].revents == 0) continue;
     Child& child = children_[i];
     std::array<char, PIPE_BUF + 1> message = {};
-    if (read(child.pipe, message.data(), PIPE_BUF) > 0) {
+    if (read(child.pipe.get(), message.data(), PIPE_BUF) > 0) {
       child.path = message.data();
       continue;
     }
-    close(child.pipe);
-    child.pipe = -1;
+    child.pipe = OwnedDescriptor();
     waitpid(child.pid, nullptr, 0);
   }
   return true;
@@ -275,7 +265,7 @@ absl::Status DiskProbe::Run(std::vector<std::string>& disks, std::vector<std::st
   std::set<std::string> places;
   std::set<std::string> listed;
   for (const Child& child : children_) {
-    if (child.pipe >= 0) continue;
+    if (!child.responded()) continue;
     FileSystem& fs = PosixFileSystem();
     const std::string directory = backup::StoreDirectory(child.given);
     for (const auto& added : backup::ReadAddedDisks(fs, {directory})) listed.insert(added.second);
@@ -302,7 +292,7 @@ absl::Status DiskProbe::Run(std::vector<std::string>& disks, std::vector<std::st
 
 const DiskProbe::Child* DiskProbe::FindHung(const std::string& path) const {
   for (const Child& child : children_) {
-    if (child.pipe >= 0 && (child.given == path || child.path == path)) return &child;
+    if (!child.responded() && (child.given == path || child.path == path)) return &child;
   }
   return nullptr;
 }
@@ -310,7 +300,7 @@ const DiskProbe::Child* DiskProbe::FindHung(const std::string& path) const {
 std::vector<std::string> DiskProbe::hung() const {
   std::vector<std::string> paths;
   for (const Child& child : children_) {
-    if (child.pipe >= 0) paths.push_back(child.path);
+    if (!child.responded()) paths.push_back(child.path);
   }
   return paths;
 }
@@ -318,7 +308,7 @@ std::vector<std::string> DiskProbe::hung() const {
 std::vector<std::string> DiskProbe::responding() const {
   std::vector<std::string> paths;
   for (const Child& child : children_) {
-    if (child.pipe < 0) paths.push_back(child.path);
+    if (child.responded()) paths.push_back(child.path);
   }
   return paths;
 }
@@ -338,16 +328,16 @@ std::string DiskProbe::DirectoryOf(const std::string& file) const {
 }
 
 bool DiskProbe::HasDiskBesides(const HungFiles& files) const {
-  return std::any_of(
-      children_.begin(), children_.begin() + static_cast<ptrdiff_t>(disks_),
-      [&](const Child& child) { return child.pipe < 0 && !files.contains(child.path); });
+  return std::ranges::any_of(std::span(children_).first(disks_), [&](const Child& child) {
+    return child.responded() && !files.contains(child.path);
+  });
 }
 
 std::string DiskProbe::VariableForRestart(const HungFiles& files) const {
   std::string text = absl::StrCat(kHungVariable, "=");
   for (const Child& child : children_) {
     const auto found = files.find(child.path);
-    if (found == files.end() && child.pipe < 0) continue;
+    if (found == files.end() && child.responded()) continue;
     const std::string& file = found == files.end() ? child.hung_file : found->second;
     absl::StrAppend(&text, child.given, "\n", child.path, "\n", file.empty() ? child.path : file,
                     "\n");

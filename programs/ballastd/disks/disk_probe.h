@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "common/env/sockets/local_socket.h"
 
 namespace ballast::standalone {
 
@@ -25,11 +26,6 @@ void TouchDisk(const std::string& directory);
 class DiskProbe {
  public:
   using HungFiles = std::map<std::string, std::string>;  // by directory
-
-  DiskProbe() = default;
-  DiskProbe(const DiskProbe&) = delete;
-  DiskProbe& operator=(const DiskProbe&) = delete;
-  ~DiskProbe();
 
   // Probes the disks, the values of --metadata, and the directories that those list. Removes hung
   // ones from `disks`, and makes them absolute in `metadata`. Waits for as long as all disks hang.
@@ -54,9 +50,11 @@ class DiskProbe {
     std::string given;
     std::string path;  // with the links that it could resolve
     pid_t pid = -1;
-    int pipe = -1;  // ends when the directory has responded; -1: that was in time
+    OwnedDescriptor pipe;  // ends when the directory has responded; closed: that was in time
     bool late = false;
     std::string hung_file;  // before a restart
+
+    bool responded() const { return pipe.get() < 0; }
   };
 
   void Start(const std::string& directory);

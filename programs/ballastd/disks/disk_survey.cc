@@ -251,7 +251,8 @@ class Surveyor {
     if (absl::IsFailedPrecondition(member.status())) return member.status();
     if (member.ok()) {
       RETURN_IF_ERROR(CheckCluster(disk, member->cluster_id));
-      if (newest || survey_.host.empty()) survey_.host = HostOf(member->address());
+      if (newest || survey_.host.empty())
+        survey_.host = std::string(HostOfAddress(member->address()));
     }
     for (const auto& added : backup::ReadAddedDisks(fs_, {disk.path}))
       unnamed_.insert(added.second);
@@ -377,6 +378,14 @@ bool Survey::Has(const std::string& path) const {
   return absl::c_any_of(disks, [&](const SurveyedDisk& disk) { return disk.path == path; });
 }
 
+std::vector<std::string> Survey::UsablePaths() const {
+  std::vector<std::string> paths;
+  for (const SurveyedDisk& disk : disks) {
+    if (disk.problem.ok()) paths.push_back(disk.path);
+  }
+  return paths;
+}
+
 std::set<std::string> Survey::ServerIds() const {
   std::set<std::string> ids;
   for (const SurveyedDisk& disk : disks) {
@@ -390,7 +399,7 @@ void Survey::SetRegistry(v1::Registry whole) {
     registry = std::move(whole);
     return;
   }
-  host = HostOf(node_address);
+  host = std::string(HostOfAddress(node_address));
   registry = OwnServers(std::move(whole), node_address, ServerIds());
 }
 
@@ -455,7 +464,7 @@ absl::StatusOr<SurveyedDisk> SurveyAddedDisk(FileSystem& fs, const Survey& store
 
 // Of the chunk servers on this machine, only ballastd's are named by a path.
 bool IsDiskOf(const Survey& survey, const v1::RegisteredServer& server) {
-  return absl::StartsWith(server.name(), "/") && HostOf(server.address()) == survey.host;
+  return absl::StartsWith(server.name(), "/") && HostOfAddress(server.address()) == survey.host;
 }
 
 std::vector<std::string> MissingDisks(const Survey& survey, v1::ServerState state) {

@@ -66,6 +66,7 @@ struct Survey {
   bool may_be_stale = false;  // a missing disk may have newer metadata, which --degraded gives up
 
   bool Has(const std::string& path) const;
+  std::vector<std::string> UsablePaths() const;  // of the disks without a problem
   std::set<std::string> ServerIds() const;
   void SetRegistry(v1::Registry whole);
 };
@@ -78,11 +79,6 @@ absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string
                                    const std::vector<mirror::MetadataDirectory>& metadata,
                                    bool degraded, const std::string& node_address = "",
                                    const HostView& host = {});
-inline absl::StatusOr<Survey> SurveyDisks(FileSystem& fs,
-                                          const std::vector<std::string>& directories,
-                                          bool degraded, const std::string& node_address = "") {
-  return SurveyDisks(fs, directories, {}, degraded, node_address, {});
-}
 
 // INVALID_ARGUMENT if it is empty. Links are resolved.
 absl::StatusOr<std::string> AbsolutePath(const std::string& directory);

@@ -74,7 +74,7 @@ constexpr uint64_t kRemovalRecordBytesMax = 64 << 10;
 absl::Status EraseKeysOfRemovedNode(FileSystem& fs, const std::string& disk) {
   absl::Status status = EraseEarlierKeys(fs, disk);
   const std::string directory = JoinPath(disk, security::kSecurityDirectoryName);
-  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, directory)) {
     if (name.starts_with("sealing")) status.Update(EraseTree(fs, JoinPath(directory, name)));
   }
   return status;

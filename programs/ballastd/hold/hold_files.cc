@@ -42,7 +42,7 @@ Addresses PermanentAddresses() {
   constexpr char kAdapters[] = "/sys/class/net";
   FileSystem& fs = PosixFileSystem();
   Addresses addresses;
-  for (const std::string& name : fs.List(kAdapters).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, kAdapters)) {
     const std::string adapter = JoinPath(kAdapters, name);
     std::string kind;
     std::string address;

@@ -27,13 +27,6 @@ constexpr int kCaptureAttempts = 20;
 constexpr absl::Duration kCaptureRetryDelay = absl::Seconds(1);
 constexpr absl::Duration kWatchInterval = absl::Milliseconds(100);
 
-grpc::ServerUnaryReactor* Respond(grpc::CallbackServerContext& context,
-                                  const absl::Status& status) {
-  grpc::ServerUnaryReactor* const reactor = context.DefaultReactor();
-  UnaryAnswer(reactor, status).Finish(status);
-  return reactor;
-}
-
 void LogIfNotDiscarded(const absl::Status& status) {
   if (!status.ok()) LogWarning("hold.not_discarded", {{"error", status.message()}});
 }
@@ -109,14 +102,14 @@ void HoldKeeper::AddReports(NodeStorage& storage) const {
 grpc::ServerUnaryReactor* HoldKeeper::BeginHold(grpc::CallbackServerContext* context,
                                                 const v1::BeginHoldRequest* request,
                                                 v1::BeginHoldResponse* response) {
-  return Respond(*context, Begin(*context, *request, *response));
+  return FinishNow(context, Begin(*context, *request, *response));
 }
 
 grpc::ServerUnaryReactor* HoldKeeper::RenewHold(grpc::CallbackServerContext* context,
                                                 const v1::RenewHoldRequest* request,
                                                 v1::RenewHoldResponse* response) {
   const absl::Status renewed = Renew(*request, *response);
-  if (!renewed.ok() || !request->end()) return Respond(*context, renewed);
+  if (!renewed.ok() || !request->end()) return FinishNow(context, renewed);
   // The copy is valid only when no crash can make its hold look interrupted. The executors may be
   // busy for longer than the caller waits.
   UnaryAnswer answer(context, absl::UnavailableError("cannot start a thread"));

@@ -235,14 +235,6 @@ absl::StatusOr<std::unique_ptr<File>> HoldingFileSystem::Open(const std::string&
   return std::make_unique<WritableFile>(*this, path, std::move(file));
 }
 
-absl::Status HoldingFileSystem::Rename(const std::string& from, const std::string& to) {
-  return Move(from, to, /*exclusive=*/false);
-}
-
-absl::Status HoldingFileSystem::RenameExclusive(const std::string& from, const std::string& to) {
-  return Move(from, to, /*exclusive=*/true);
-}
-
 absl::Status HoldingFileSystem::Move(const std::string& from, const std::string& to,
                                      bool exclusive) {
   const Change change(*this, to);

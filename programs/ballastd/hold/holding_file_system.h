@@ -77,8 +77,12 @@ class HoldingFileSystem final : public FileSystem {
                      absl::FunctionRef<absl::Status(const std::set<std::string>&)> look);
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
-  absl::Status Rename(const std::string& from, const std::string& to) override;
-  absl::Status RenameExclusive(const std::string& from, const std::string& to) override;
+  absl::Status Rename(const std::string& from, const std::string& to) override {
+    return Move(from, to, /*exclusive=*/false);
+  }
+  absl::Status RenameExclusive(const std::string& from, const std::string& to) override {
+    return Move(from, to, /*exclusive=*/true);
+  }
   absl::Status Link(const std::string& from, const std::string& to) override;
   absl::Status Remove(const std::string& path) override;
   absl::Status CreateDir(const std::string& path) override;

@@ -2,7 +2,6 @@
 #include "programs/ballastd/membership/clone_check.h"
 
 #include <ifaddrs.h>
-#include <netinet/in.h>
 #include <netpacket/packet.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -31,6 +30,7 @@
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/env/optional_thread.h"
+#include "common/env/sockets/tcp_socket.h"
 #include "common/mirror/mirror.h"
 #include "common/raft/storage/member_folder.h"
 #include "common/raft/storage/raft_disk.h"
@@ -190,9 +190,6 @@ absl::Status GuardCopiedLogs(mirror::Mirror& mirror, const LogOrigin& origin) {
 class AddressProof {
  public:
   explicit AddressProof(std::string address) : address_(std::move(address)) {}
-  AddressProof(const AddressProof&) = delete;
-  AddressProof& operator=(const AddressProof&) = delete;
-  ~AddressProof() { Close(); }
 
   // True once an interface has the address, or a connection has come through it. Also true if the
   // port is taken, which the start then reports. Blocks briefly.
@@ -201,27 +198,16 @@ class AddressProof {
  private:
   bool Listen();
   bool WasCalled() const;
-  void Close();
 
   const std::string address_;
-  int listener_ = -1;
+  std::vector<OwnedDescriptor> listeners_;  // at most one
   bool proved_ = false;
 };
 
 constexpr absl::Duration kOwnCallTimeout = absl::Milliseconds(200);
 constexpr int kGreetingWaitMs = 50;
-constexpr int kProofBacklog = 64;
+constexpr int kCallsPerPollMax = 64;
 constexpr char kTlsHandshakeByte = 0x16;
-
-bool IsLoopbackPeer(const sockaddr_storage& peer) {
-  if (peer.ss_family == AF_INET) {
-    const in_addr ip = reinterpret_cast<const sockaddr_in*>(&peer)->sin_addr;
-    return ntohl(ip.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
-  }
-  const in6_addr ip = reinterpret_cast<const sockaddr_in6*>(&peer)->sin6_addr;
-  return IN6_IS_ADDR_LOOPBACK(&ip) ||
-         (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr[12] == IN_LOOPBACKNET);
-}
 
 // Nodes send TLS or kMemberCall, or test the port and close. Local commands send HTTP/2 in plain text.
 bool BehavesLikeNode(int connection) {
@@ -238,47 +224,27 @@ bool AddressProof::Poll() {
     shardctl::FindUnreachable({address_}, kOwnCallTimeout, kMemberCall);
     proved_ = WasCalled();
   }
-  if (proved_) Close();
+  if (proved_) listeners_.clear();
   return proved_;
 }
 
 bool AddressProof::Listen() {
-  if (listener_ >= 0) return true;
-  sockaddr_in6 any{};  // with AF_INET, these bytes are the wildcard address of IPv4
-  any.sin6_port = htons(PortOfAddress(address_));
-  for (const int family : {AF_INET6, AF_INET}) {
-    any.sin6_family = static_cast<sa_family_t>(family);
-    listener_ = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (listener_ < 0) continue;
-    const int on = 1;
-    const int off = 0;
-    setsockopt(listener_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    setsockopt(listener_, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-    if (bind(listener_, reinterpret_cast<const sockaddr*>(&any), sizeof any) == 0 &&
-        listen(listener_, kProofBacklog) == 0) {
-      return true;
-    }
-    Close();
-  }
-  return false;
+  if (listeners_.empty())
+    listeners_ = ListenOnTcp(absl::StrCat("0.0.0.0:", PortOfAddress(address_)));
+  return !listeners_.empty();
 }
 
 // A connection over loopback is a local `ballast` command, unless a tunnel has forwarded a node's call.
 bool AddressProof::WasCalled() const {
-  for (int i = 0; i < kProofBacklog; ++i) {
+  for (int i = 0; i < kCallsPerPollMax; ++i) {
     sockaddr_storage peer{};
     socklen_t size = sizeof peer;
-    const int call = accept4(listener_, reinterpret_cast<sockaddr*>(&peer), &size, SOCK_CLOEXEC);
-    if (call < 0) break;
-    const bool counts = !IsLoopbackPeer(peer) || BehavesLikeNode(call);
-    close(call);
-    if (counts) return true;
+    auto* const address = reinterpret_cast<sockaddr*>(&peer);
+    const OwnedDescriptor call(accept4(listeners_.front().get(), address, &size, SOCK_CLOEXEC));
+    if (call.get() < 0) break;
+    if (!TcpEndpoint::Of(address).IsLoopback() || BehavesLikeNode(call.get())) return true;
   }
   return false;
-}
-
-void AddressProof::Close() {
-  if (listener_ >= 0) close(std::exchange(listener_, -1));
 }
 
 // Every start waits so long for a machine that is off.
@@ -360,7 +326,7 @@ void CollectCloneEvidence(const security::StoredSecurity& stored, const StoreOpt
 std::set<uint32_t> ReadFormerNodeIds(FileSystem& fs, const std::vector<std::string>& disks) {
   std::set<uint32_t> ids;
   for (const std::string& disk : disks) {
-    for (const std::string& name : fs.List(disk).value_or(std::vector<std::string>())) {
+    for (const std::string& name : ListOrNone(fs, disk)) {
       if (!name.starts_with("metadata.before-join-")) continue;
       const auto identity = ReadMemberIdentity(fs, JoinPath(disk, JoinPath(name, "shardctl")));
       if (identity.ok()) ids.insert(identity->node.value());

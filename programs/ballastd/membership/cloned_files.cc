@@ -247,7 +247,7 @@ absl::Status SetClonedChunksAside(FileSystem& fs, const std::string& disk) {
 void NoteClonedFiles(FileSystem& fs, const std::vector<std::string>& directories,
                      std::vector<std::string>& notes) {
   for (const std::string& directory : directories) {
-    for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+    for (const std::string& name : ListOrNone(fs, directory)) {
       if (!name.starts_with(kCloneKeptPrefix)) continue;
       notes.push_back(absl::StrCat("the files of the node that this one was cloned from are in ",
                                    JoinPath(directory, name),

@@ -43,7 +43,7 @@ std::multimap<uint64_t, std::string> FindBackups(FileSystem& fs,
                                                  const std::vector<std::string>& directories) {
   std::multimap<uint64_t, std::string> found;
   for (const std::string& directory : directories) {
-    for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+    for (const std::string& name : ListOrNone(fs, directory)) {
       absl::string_view digits = name;
       uint64_t number = 0;
       if (absl::ConsumePrefix(&digits, "ballast-") && absl::ConsumeSuffix(&digits, ".backup") &&
@@ -82,7 +82,7 @@ void RemoveAbandonedFiles(FileSystem& fs, const std::vector<std::string>& direct
   const std::optional<absl::Time> now = ModificationTime(just_written);
   if (!now.has_value()) return;
   for (const std::string& directory : directories) {
-    for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+    for (const std::string& name : ListOrNone(fs, directory)) {
       if (!name.starts_with("ballast-") || !absl::StrContains(name, ".backup.") ||
           !name.ends_with(".tmp")) {
         continue;

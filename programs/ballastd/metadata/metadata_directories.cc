@@ -188,9 +188,7 @@ absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const
   options.seed = MakeSeed();
   options.metadata = survey.metadata;
   options.witness = survey.host_view.witness;
-  for (const SurveyedDisk& disk : survey.disks) {
-    if (disk.problem.ok()) options.disks.push_back(disk.path);
-  }
+  options.disks = survey.UsablePaths();
   ASSIGN_OR_RETURN(std::unique_ptr<mirror::Mirror> mirror, mirror::Mirror::Open(fs, options));
   // An older release would write to one copy and leave no trace of that.
   for (const char* service : mirror::kServices) {

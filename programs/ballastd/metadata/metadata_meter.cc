@@ -20,17 +20,13 @@ constexpr absl::Duration kMeterInterval = absl::Seconds(10);
 constexpr int kMeteredDepthMax = 8;
 constexpr uint64_t kStatBlockBytes = 512;
 
-std::vector<std::string> NamesOrNone(const std::string& directory) {
-  return PosixFileSystem().List(directory).value_or(std::vector<std::string>());
-}
-
 // Checkpoints share files with the database, so each inode counts once.
 uint64_t AllocatedTreeBytes(const std::string& path, int depth, std::set<ino_t>& seen) {
   struct stat info = {};
   if (lstat(path.c_str(), &info) != 0 || !seen.insert(info.st_ino).second) return 0;
   uint64_t bytes = static_cast<uint64_t>(info.st_blocks) * kStatBlockBytes;
   if (!S_ISDIR(info.st_mode) || depth == 0) return bytes;
-  for (const std::string& name : NamesOrNone(path)) {
+  for (const std::string& name : ListOrNone(PosixFileSystem(), path)) {
     bytes += AllocatedTreeBytes(JoinPath(path, name), depth - 1, seen);
   }
   return bytes;
@@ -40,7 +36,7 @@ uint64_t AllocatedTreeBytes(const std::string& path, int depth, std::set<ino_t>&
 uint64_t MeasureMetadataBytes(const std::string& directory) {
   std::set<ino_t> seen;
   uint64_t bytes = 0;
-  for (const std::string& name : NamesOrNone(directory)) {
+  for (const std::string& name : ListOrNone(PosixFileSystem(), directory)) {
     if (!IsStoreEntry(name) || name == hold::kHoldsName || name == hold::kAfterHoldName) continue;
     const int depth = name == "chunkserver" ? 1 : kMeteredDepthMax;
     bytes += AllocatedTreeBytes(JoinPath(directory, name), depth, seen);

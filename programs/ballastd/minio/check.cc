@@ -59,8 +59,7 @@ std::vector<BucketLayout> LayoutsOfStart(const Options& options, const FailureDo
 std::string CertificatesOfMinio(const std::string& own) {
   std::string text = cli::ReadTextFile(own).value_or("");
   const std::string directory = JoinPath(ParentPath(own), "CAs");
-  for (const std::string& name :
-       PosixFileSystem().List(directory).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(PosixFileSystem(), directory)) {
     absl::StrAppend(&text, "\n", cli::ReadTextFile(JoinPath(directory, name)).value_or(""));
   }
   return text;

@@ -316,7 +316,11 @@ std::optional<RootRestriction> MinioConversion::ReadRootRestriction() {
 std::unique_ptr<SkippedDataWatch> MinioConversion::WatchSkippedData(Store& store) {
   if (record_.generation == 0) return nullptr;
   auto watch = std::make_unique<SkippedDataWatch>(
-      store.client(), source_, [&store](const auto& report) { store.SetConversionReport(report); });
+      store.client(), source_, [&store](const std::optional<NodeReport>& report) {
+        store.SetReporter("conversion", [report](NodeStorage& storage) {
+          if (report.has_value()) storage.reports.push_back(*report);
+        });
+      });
   const std::string caution = watch->Caution();
   if (!caution.empty()) notes_.push_back(caution);
   const std::string disks = absl::StrJoin(source_.paths, ", ");

@@ -148,8 +148,7 @@ int64_t ModifiedUnixNs(const std::string& path) {
 }  // namespace
 
 absl::Status CheckNoMinioRuns(const std::vector<std::string>& disks) {
-  for (const std::string& id :
-       PosixFileSystem().List("/proc").value_or(std::vector<std::string>())) {
+  for (const std::string& id : ListOrNone(PosixFileSystem(), "/proc")) {
     if (id.find_first_not_of("0123456789") != std::string::npos) continue;
     const std::string process = "/proc/" + id;
     for (const std::string& word : MinioArguments(process)) {

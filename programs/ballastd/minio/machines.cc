@@ -66,17 +66,8 @@ absl::StatusOr<bool> IsUnused(client::Client& client) {
   return buckets.empty();
 }
 
-MinioMachines::MinioMachines(const ConversionFlags& flags, s3::importer::MinioDisks& source,
-                             const client::Cancellation& cancel)
-    : flags_(flags),
-      source_(source),
-      cancel_(cancel),
-      service_(std::make_unique<MinioFileService>()) {}
-
-MinioMachines::~MinioMachines() = default;
-
 void MinioMachines::Attach(StoreOptions& options) {
-  options.services.push_back(service_.get());
+  options.services.push_back(&service_);
   if (!flags_.has_weak_secret) return;
   // The cluster proves its secret to anybody, who could then guess a short password offline.
   options.admits_peers = [this] { return takes_part_ && !finished_; };
@@ -138,7 +129,7 @@ void MinioMachines::OfferDisks(const Store& store) {
     const absl::StatusOr<SpaceInfo> space = PosixFileSystem().Space(disk.path);
     if (space.ok()) offer.server_of_device[space->device] = disk.server_id;
   }
-  service_->Open(std::move(offer));
+  service_.Open(std::move(offer));
 }
 
 absl::Status MinioMachines::Lead(Store& store, const WaitObserver& on_waiting) {
@@ -161,7 +152,7 @@ absl::Status MinioMachines::Finish(client::Client& client) {
     source_.files = nullptr;
     remote_.reset();
   }
-  service_->Close();
+  service_.Close();
   finished_ = true;
   return absl::OkStatus();
 }
@@ -408,9 +399,6 @@ absl::StatusOr<std::vector<FileResult>> ReceiveResults(const std::string& host, 
 }
 
 }  // namespace
-
-RemoteDisks::RemoteDisks(Options options, const client::Cancellation& cancel)
-    : options_(std::move(options)), cancel_(cancel) {}
 
 std::vector<FileResult> RemoteDisks::Run(absl::Span<const FileStep> steps) {
   std::vector<FileResult> results(steps.size());

@@ -22,50 +22,6 @@
 namespace ballast::standalone {
 
 struct ConversionFlags;
-class MinioFileService;
-class RemoteDisks;
-
-// A node's part in the conversion of a MinIO on several machines: the first converts, and all offer
-// it their disks. With one machine, the methods concern only that. The const methods are
-// thread-safe.
-class MinioMachines {
- public:
-  // The arguments outlive it. `source` has this machine's disks, except from Join to Finish on the
-  // node that leads, where it has those of all.
-  MinioMachines(const ConversionFlags& flags, s3::importer::MinioDisks& source,
-                const client::Cancellation& cancel);
-  ~MinioMachines();
-
-  // Adds its service, and limits when a weak secret admits peers. It outlives the store.
-  void Attach(StoreOptions& options);
-
-  // Returns when this node is to convert and all machines take part, or when no other node converts
-  // any more. Repeatable. CANCELLED, and the errors of the client.
-  absl::Status Join(Store& store, const WaitObserver& on_waiting);
-  bool leads() const { return remote_ != nullptr; }
-  // Lets the other nodes serve. Repeatable.
-  absl::Status Finish(client::Client& client);
-
-  // Updates LastWrite. UNAVAILABLE: as RemoteDisks::Poll.
-  absl::Status Poll() const;
-  // As LastMinioWrite.
-  int64_t LastWrite() const;
-  // Whether a machine has been down since Join or the previous call.
-  bool TakeOutage();
-
- private:
-  void OfferDisks(const Store& store);
-  absl::Status Lead(Store& store, const WaitObserver& on_waiting);
-
-  const ConversionFlags& flags_;
-  s3::importer::MinioDisks& source_;
-  const client::Cancellation& cancel_;
-  const std::unique_ptr<MinioFileService> service_;
-  std::vector<std::string> own_disks_;
-  std::unique_ptr<RemoteDisks> remote_;
-  std::atomic<bool> takes_part_ = false;
-  std::atomic<bool> finished_ = false;
-};
 
 // A store that has served has a key or a bucket.
 absl::StatusOr<bool> IsUnused(client::Client& client);
@@ -112,7 +68,8 @@ class RemoteDisks final : public s3::importer::minio::DiskFiles {
     std::optional<std::string> wrapping_key_id = std::nullopt;  // absent: any will do
   };
   // `cancel` outlives it.
-  RemoteDisks(Options options, const client::Cancellation& cancel);
+  RemoteDisks(Options options, const client::Cancellation& cancel)
+      : options_(std::move(options)), cancel_(cancel) {}
 
   std::vector<s3::importer::minio::FileResult> Run(
       absl::Span<const s3::importer::minio::FileStep> steps) override;
@@ -137,6 +94,48 @@ class RemoteDisks final : public s3::importer::minio::DiskFiles {
   std::map<std::string, int64_t> last_write_by_host_ ABSL_GUARDED_BY(mu_);
   bool had_outage_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<SteadyTime> next_log_ ABSL_GUARDED_BY(mu_);
+};
+
+// A node's part in the conversion of a MinIO on several machines: the first converts, and all offer
+// it their disks. With one machine, the methods concern only that. The const methods are
+// thread-safe.
+class MinioMachines {
+ public:
+  // The arguments outlive it. `source` has this machine's disks, except from Join to Finish on the
+  // node that leads, where it has those of all.
+  MinioMachines(const ConversionFlags& flags, s3::importer::MinioDisks& source,
+                const client::Cancellation& cancel)
+      : flags_(flags), source_(source), cancel_(cancel) {}
+
+  // Adds its service, and limits when a weak secret admits peers. It outlives the store.
+  void Attach(StoreOptions& options);
+
+  // Returns when this node is to convert and all machines take part, or when no other node converts
+  // any more. Repeatable. CANCELLED, and the errors of the client.
+  absl::Status Join(Store& store, const WaitObserver& on_waiting);
+  bool leads() const { return remote_ != nullptr; }
+  // Lets the other nodes serve. Repeatable.
+  absl::Status Finish(client::Client& client);
+
+  // Updates LastWrite. UNAVAILABLE: as RemoteDisks::Poll.
+  absl::Status Poll() const;
+  // As LastMinioWrite.
+  int64_t LastWrite() const;
+  // Whether a machine has been down since Join or the previous call.
+  bool TakeOutage();
+
+ private:
+  void OfferDisks(const Store& store);
+  absl::Status Lead(Store& store, const WaitObserver& on_waiting);
+
+  const ConversionFlags& flags_;
+  s3::importer::MinioDisks& source_;
+  const client::Cancellation& cancel_;
+  MinioFileService service_;
+  std::vector<std::string> own_disks_;
+  std::unique_ptr<RemoteDisks> remote_;
+  std::atomic<bool> takes_part_ = false;
+  std::atomic<bool> finished_ = false;
 };
 
 }  // namespace ballast::standalone

@@ -268,11 +268,6 @@ absl::StatusOr<ProvisionedKey> ProvisionRootKey(client::Client& client,
   }
 }
 
-absl::StatusOr<std::string> RecordedRootKeyId(client::Client& client) {
-  ASSIGN_OR_RETURN(const StartRecord record, ReadStartRecord(client, kRootKeyRecord));
-  return record.Field(kRootId);
-}
-
 absl::Status BeginRootKeyRecord(client::Client& client) {
   StartRecord record = {.name = kRootKeyRecord, .fields = {}};
   const absl::Status written = WriteStartRecord(client, record);
@@ -528,8 +523,10 @@ class RootAccessAttempt {
   }
 
   absl::StatusOr<std::string> RootKeyId() {
-    absl::StatusOr<std::string> id = RecordedRootKeyId(client_);
-    return client::IsUnreadableRecord(id.status()) ? sources_.root_user : id;
+    const absl::StatusOr<StartRecord> record = ReadStartRecord(client_, kRootKeyRecord);
+    if (client::IsUnreadableRecord(record.status())) return sources_.root_user;
+    RETURN_IF_ERROR(record.status());
+    return record->Field(kRootId);
   }
 
   absl::Status Record(const char* state) {

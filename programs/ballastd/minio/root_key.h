@@ -34,9 +34,6 @@ absl::StatusOr<ProvisionedKey> ProvisionRootKey(client::Client& client,
                                                 const std::string& node,
                                                 const std::vector<std::string>& disks);
 
-// The key that an earlier start has made the root key; empty if there is none.
-absl::StatusOr<std::string> RecordedRootKeyId(client::Client& client);
-
 // Precedes a store's first key, so that it is not taken for the root key of an earlier release. Idempotent.
 absl::Status BeginRootKeyRecord(client::Client& client);
 

@@ -87,7 +87,7 @@ bool HoldsStore(const std::string& disk) { return IsExistingDisk(backup::StoreDi
 bool TrustAuthorities(const std::string& directory, Options& options) {
   FileSystem& fs = PosixFileSystem();
   std::string authorities;
-  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, directory)) {
     const std::string text = cli::ReadTextFile(JoinPath(directory, name)).value_or("");
     if (absl::StrContains(text, "-----BEGIN CERTIFICATE-----") &&
         !absl::StrContains(text, "PRIVATE KEY-----")) {
@@ -104,7 +104,7 @@ bool TrustAuthorities(const std::string& directory, Options& options) {
 void ReadSubdirectories(const std::string& directory, Options& options) {
   FileSystem& fs = PosixFileSystem();
   std::vector<std::string> ignored;
-  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, directory)) {
     // Kubernetes keeps the files of a mounted secret in such directories.
     if (absl::StartsWith(name, "..")) continue;
     if (name == "CAs" && TrustAuthorities(JoinPath(directory, name), options)) continue;
@@ -350,7 +350,7 @@ std::map<std::string, bool> FindBucketDirectories(const Options& options) {
   std::map<std::string, bool> found;
   for (const std::string& disk : store.disks) {
     if (store.host.still_hangs(disk) || HasMinioData(disk)) continue;
-    for (const std::string& name : fs.List(disk).value_or(std::vector<std::string>())) {
+    for (const std::string& name : ListOrNone(fs, disk)) {
       const std::string path = JoinPath(disk, name);
       const auto is_below = [&path](const std::string& other) {
         return absl::StartsWith(other + "/", path + "/");

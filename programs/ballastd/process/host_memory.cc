@@ -57,8 +57,7 @@ struct StateDirectory {
 
 std::vector<StateDirectory> StateDirectories() {
   const auto variable = [](const char* name) {
-    const char* const value = std::getenv(name);
-    return std::string(value == nullptr ? "" : value);
+    return std::string(absl::NullSafeStringView(std::getenv(name)));
   };
   const std::string list = variable("STATE_DIRECTORY");
   return {{list.substr(0, list.find(':')), "", true},
@@ -177,7 +176,7 @@ bool HostMemory::WasDeleted(const mirror::HostRecord& other) const {
 
 void HostMemory::Load(const std::string& directory) {
   FileSystem& fs = PosixFileSystem();
-  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+  for (const std::string& name : ListOrNone(fs, directory)) {
     if (!name.starts_with(kHostFilePrefix) || name.ends_with(".tmp")) continue;
     const std::string file = JoinPath(directory, name);
     const auto found = mirror::DecodeHostRecord(ReadFile(fs, file, MiB(4)).value_or(""));

@@ -87,9 +87,8 @@ constexpr size_t kStatusBytesMax = 600;
 constexpr int kUnsentProgressMax = 64;
 constexpr absl::Duration kStateChangeWaitMax = absl::Seconds(2);
 
-std::string NotifySocketName() {
-  const char* const name = std::getenv("NOTIFY_SOCKET");
-  return name == nullptr ? "" : name;
+absl::string_view NotifySocketName() {
+  return absl::NullSafeStringView(std::getenv("NOTIFY_SOCKET"));
 }
 
 // sd_notify waits while the manager's queue is full, so it has a thread, which is never joined.

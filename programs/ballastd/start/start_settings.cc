@@ -39,11 +39,6 @@ absl::Status ApplyErasure(client::Client& client, const std::string& erasure) {
 
 }  // namespace
 
-absl::Status CheckCompressionFlag(const std::string& value) {
-  if (value.empty() || value == "on" || value == "off") return absl::OkStatus();
-  return InvalidArgument("--compression must be on or off");
-}
-
 absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const StoreOptions& flags,
                                        uint32_t replicas_at_first,
                                        std::vector<std::string>& notes) {

@@ -16,8 +16,6 @@
 
 namespace ballast::standalone {
 
-absl::Status CheckCompressionFlag(const std::string& value);
-
 // Stores what the flags say, and the defaults of a new store. Returns the number of copies that is set now.
 absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const StoreOptions& flags,
                                        uint32_t replicas_at_first, std::vector<std::string>& notes);

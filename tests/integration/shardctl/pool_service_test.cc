@@ -77,7 +77,8 @@ TEST_F(PoolServiceTest, EveryCallWorksThroughTheClient) {
   get.set_name("p");
   ASSERT_OK_AND_ASSIGN(const auto got, client_.GetPool(get));
   EXPECT_EQ(got.pool().SerializeAsString(), pool.SerializeAsString());
-  ASSERT_OK_AND_ASSIGN(const auto list, client_.ListPools());
+  ASSERT_OK_AND_ASSIGN(const auto list,
+                       client_.Call<v1::ListPoolsResponse>(v1::ListPoolsRequest()));
   ASSERT_EQ(list.pools_size(), 1);
   EXPECT_EQ(list.pools(0).server_count(), 2u);
 

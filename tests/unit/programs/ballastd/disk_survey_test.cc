@@ -13,10 +13,10 @@ TEST(DiskSurveyTest, ANewDirectoryIsDurableAlsoIfAKilledStartCreatedIt) {
   for (uint64_t step = 1;; ++step) {
     ballast::testing::MemFileSystem fs;
     fs.FailAfter(step);
-    SurveyDisks(fs, {disk}, /*degraded=*/false).IgnoreError();
+    SurveyDisks(fs, {disk}, /*metadata=*/{}, /*degraded=*/false).IgnoreError();
     const bool finished = !fs.failed();
     fs.EndProcess();
-    ASSERT_OK(SurveyDisks(fs, {disk}, /*degraded=*/false).status());
+    ASSERT_OK(SurveyDisks(fs, {disk}, /*metadata=*/{}, /*degraded=*/false).status());
     fs.Crash(nullptr);
     EXPECT_TRUE(fs.Exists(disk).value_or(false)) << step;
     if (finished) break;
