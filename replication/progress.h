@@ -14,7 +14,6 @@
 #include "client/public/client.h"
 #include "common/env/periodic_job.h"
 #include "common/metrics/samples.h"
-#include "common/metrics/source.h"
 #include "protos/admin_replication.pb.h"
 
 namespace ballast::s3 {

@@ -12,7 +12,6 @@
 #include "admin/service.h"
 #include "common/base/steady_time.h"
 #include "common/metrics/samples.h"
-#include "common/metrics/source.h"
 
 namespace ballast::admin::minio {
 

@@ -32,7 +32,6 @@
 #include "common/env/clock.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/trust/process_security.h"
-#include "common/rpc/trust/signed_calls.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/objects/key.h"

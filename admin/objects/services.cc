@@ -30,7 +30,6 @@
 #include "common/rpc/server/grpc_server.h"
 #include "common/rpc/trust/process_security.h"
 #include "common/rpc/trust/rpc_roles.h"
-#include "common/rpc/trust/signed_calls.h"
 #include "common/types/error.h"
 #include "protos/admin_options.pb.h"
 #include "s3/auth/sessions.h"

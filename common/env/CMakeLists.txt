@@ -3,5 +3,5 @@ ballast_library(common_env
     clock.cc executor.cc memory_budget.cc periodic_job.cc steady_condition.cc
     files/device_id.cc files/disk_reserve.cc files/file_system.cc files/private_files.cc
     files/system_authorities.cc
-    sockets/local_socket.cc sockets/socket_stream.cc sockets/tcp_socket.cc
+    sockets/local_socket.cc sockets/tcp_socket.cc
   DEPS common_base Threads::Threads)

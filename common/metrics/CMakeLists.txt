@@ -1,7 +1,4 @@
-ballast_library(common_metrics
-  SOURCES
-    samples.cc source.cc
-  DEPS common_env PkgConfig::PROMETHEUS)
+ballast_library(common_metrics SOURCES samples.cc DEPS common_env PkgConfig::PROMETHEUS)
 ballast_library(common_metrics_log SOURCES log_metrics.cc DEPS common_metrics common_raft_folder common_raft_interface)
 
 if(BALLAST_GRPC)

@@ -34,7 +34,6 @@
 #include "common/env/memory_budget.h"
 #include "common/env/periodic_job.h"
 #include "common/metrics/samples.h"
-#include "common/metrics/source.h"
 #include "common/rpc/trust/process_security.h"
 #include "common/security/certificates.h"
 

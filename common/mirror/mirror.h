@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 #include "common/mirror/disk_set.h"
 #include "common/mirror/metadata_directories.h"
 #include "common/mirror/mirrored_file_system.h"
+#include "common/mirror/record.h"
 #include "common/store/ordered_store.h"
 
 namespace ballast::mirror {
@@ -167,5 +169,19 @@ class Mirror {
   const std::unique_ptr<FileSystem> timed_;
   MirroredFileSystem files_;
 };
+
+// Decides how a store can continue from a stale copy after all current ones were lost. Pure.
+
+struct StaleStart {
+  size_t disk = 0;
+  // Makes that disk's copy the current one. It covers all witnesses, but no copy that has later
+  // writes: if one of those returns, the two have diverged and neither is overwritten.
+  Record record;
+};
+
+// The possible starts, newest copy first. `kept` has the epochs of the copies that witnesses keep, by
+// index of `findings`; without any there is no start. `new_epoch` is an unused id.
+std::vector<StaleStart> PlanStaleStarts(const std::vector<Finding>& findings,
+                                        std::map<size_t, uint64_t> kept, uint64_t new_epoch);
 
 }  // namespace ballast::mirror

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/mirror/mirror_open.h"
 
 #include <algorithm>
 #include <utility>

@@ -8,6 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "common/types/feature_level.h"
 #include "common/types/ids.h"
 
@@ -96,5 +97,10 @@ class ReplicatedLog {
   // when its manifest is durable.
   virtual void TakeSnapshot(absl::AnyInvocable<void(absl::Status)> done) = 0;
 };
+
+// A member that hears nothing of its leader for one to two of these stands for election. Above the
+// stalls of a busy machine and of its disk, and short enough that the death of a leader is over
+// within a second.
+inline constexpr absl::Duration kElectionTimeoutDefault = absl::Milliseconds(300);
 
 }  // namespace ballast

@@ -1,7 +1,7 @@
 ballast_library(common_types
   SOURCES
     command_schema.cc error.cc migrations.cc rpc_method.cc
-    chunks/blocks.cc chunks/bundle.cc chunks/compressed_chunk.cc chunks/erasure_profile.cc
+    chunks/blocks.cc chunks/compressed_chunk.cc chunks/erasure_profile.cc
     chunks/profile_choice.cc chunks/stripe.cc
     cluster/class_map.cc cluster/nodes.cc cluster/server_place.cc cluster/shard_config.cc
     objects/buckets.cc objects/forks.cc objects/key.cc objects/replica_origin.cc

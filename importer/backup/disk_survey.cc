@@ -10,7 +10,7 @@
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
 #include "common/raft/storage/member_folder.h"
-#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
 #include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/core/fence_table.h"
 #include "services/chunkserver/store/chunk_store.h"

@@ -4,7 +4,7 @@
 ballast_library(ballastd_logic
   SOURCES
     cluster/cluster_plan.cc cluster/group_plan.cc cluster/port_rotation.cc
-    hold/hold_files.cc hold/holding_file_system.cc hold/rollback.cc
+    hold/hold_files.cc hold/holding_file_system.cc
     membership/cloned_files.cc membership/recovery_plan.cc
     minio/hosts.cc minio/variables.cc
     process/pending_mounts.cc process/restart.cc process/systemd.cc
@@ -17,13 +17,12 @@ if(BALLAST_GRPC)
       options.cc store.cc store_lifetime.cc
       cluster/node_keeper.cc cluster/peer_monitor.cc
       disks/degraded_start.cc disks/disk_access.cc disks/disk_entries.cc disks/disk_keeper.cc
-      disks/disk_keeper_add.cc disks/disk_probe.cc disks/disk_survey.cc disks/key_erasure.cc
+      disks/disk_keeper_add.cc disks/disk_probe.cc disks/disk_survey.cc
       hold/hold_keeper.cc
       membership/clone_check.cc membership/enrollment.cc membership/join.cc membership/recovery.cc
-      membership/second_cluster.cc
       metadata/backup_keeper.cc metadata/metadata_directories.cc metadata/metadata_meter.cc
       metadata/metadata_repair.cc
-      minio/check.cc minio/configuration.cc minio/conversion.cc minio/host_options.cc minio/machines.cc
+      minio/conversion.cc minio/host_options.cc minio/machines.cc
       minio/preparation.cc minio/root_key.cc minio/settings.cc
       process/health_metrics.cc process/host_memory.cc process/watchdogs.cc
       start/earlier_state.cc start/greeting.cc start/key_wrapping.cc start/migrations.cc start/start_record.cc

@@ -23,7 +23,6 @@
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "programs/ballastd/disks/disk_entries.h"
-#include "programs/ballastd/minio/configuration.h"
 #include "programs/ballastd/minio/host_options.h"
 #include "programs/ballastd/minio/settings.h"
 #include "programs/ballastd/process/systemd.h"

@@ -39,7 +39,6 @@
 #include "common/env/periodic_job.h"
 #include "common/env/steady_condition.h"
 #include "common/metrics/samples.h"
-#include "common/metrics/source.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/ids.h"
 #include "common/types/objects/buckets.h"

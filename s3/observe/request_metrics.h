@@ -19,7 +19,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "common/metrics/source.h"
+#include "common/metrics/samples.h"
 #include "s3/observe/request_record.h"
 
 namespace ballast::s3 {

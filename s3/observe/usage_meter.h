@@ -14,7 +14,7 @@
 #include "client/public/cancellation.h"
 #include "client/public/client.h"
 #include "common/env/periodic_job.h"
-#include "common/metrics/source.h"
+#include "common/metrics/samples.h"
 #include "s3/observe/request_record.h"
 
 namespace ballast::s3 {

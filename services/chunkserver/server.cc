@@ -16,7 +16,6 @@
 #include "common/env/files/device_id.h"
 #include "common/env/memory_budget.h"
 #include "common/metrics/samples.h"
-#include "common/metrics/source.h"
 #include "common/rpc/bulk/bulk_channel.h"
 #include "common/rpc/peers/patience.h"
 #include "common/rpc/peers/shardctl_client.h"

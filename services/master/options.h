@@ -7,7 +7,7 @@
 
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
-#include "common/raft/election.h"
+#include "common/raft/replicated_log.h"
 #include "common/store/table_directory.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/limits.h"

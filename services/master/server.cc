@@ -15,7 +15,7 @@
 #include "common/env/files/device_id.h"
 #include "common/env/memory_budget.h"
 #include "common/metrics/log_metrics.h"
-#include "common/metrics/source.h"
+#include "common/metrics/samples.h"
 #include "common/raft/log/member_log.h"
 #include "common/raft/log/raft_log.h"
 #include "common/raft/rpc/backup_service.h"

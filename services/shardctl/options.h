@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/raft/election.h"
+#include "common/raft/replicated_log.h"
 #include "common/types/limits.h"
 
 namespace grpc {

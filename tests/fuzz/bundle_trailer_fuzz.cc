@@ -9,7 +9,7 @@
 #include "absl/strings/match.h"
 #include "common/base/check.h"
 #include "common/base/crc.h"
-#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
 
 namespace ballast {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/raft/election.h"
+#include "common/raft/replicated_log.h"
 #include "tests/sim/sim_disk.h"
 
 namespace ballast::testing {

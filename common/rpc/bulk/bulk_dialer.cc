@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/sockets/socket_stream.h"
 #include "common/env/sockets/tcp_socket.h"
 #include "common/rpc/bulk/bulk_frame.h"
 #include "common/rpc/peers/patience.h"

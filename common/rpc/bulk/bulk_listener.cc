@@ -10,7 +10,6 @@
 #include "absl/algorithm/container.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/sockets/socket_stream.h"
 #include "common/env/sockets/tcp_socket.h"
 #include "common/rpc/bulk/bulk_frame.h"
 #include "common/rpc/rpc_limits.h"

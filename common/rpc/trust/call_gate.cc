@@ -20,7 +20,7 @@
 #include "common/env/clock.h"
 #include "common/rpc/peers/dialing.h"
 #include "common/rpc/rpc_limits.h"
-#include "common/rpc/trust/signed_calls.h"
+#include "common/rpc/trust/process_security.h"
 #include "common/security/tls_stream.h"
 
 // gRPC's C interface is used where the C++ one lacks something: a metadata processor for plain text,

@@ -90,4 +90,15 @@ class SecurityWatch {
   const std::function<void()> on_change_;
 };
 
+// Calls of the service Objects that name an access key. The gate passes them without a certificate, so
+// their handler must verify the signature before anything else, and must not use CallerOf.
+
+inline constexpr char kAccessKeyMetadata[] = "ballast-access-key";
+
+// Whether the call has that entry, with any value.
+bool IsSignedCall(const grpc::ServerContextBase& context);
+bool IsTlsCall(const grpc::ServerContextBase& context);
+// After a valid signature: the call's connection gets a client's limits instead of the anonymous ones.
+void AdmitSignedCall(grpc::ServerContextBase& context);
+
 }  // namespace ballast

@@ -27,7 +27,7 @@ enum class Audience {
 struct MethodRule {
   absl::string_view path;  // "/package.Service/Method"
   Audience audience;
-  bool takes_access_keys = false;  // see signed_calls.h
+  bool takes_access_keys = false;  // see IsSignedCall
 };
 
 absl::Span<const MethodRule> MethodRules();

@@ -17,8 +17,8 @@
 #include "common/mirror/record.h"
 #include "common/mirror/start_proof.h"
 #include "importer/backup/added_disks.h"
-#include "programs/ballastd/cluster/other_nodes.h"
 #include "programs/ballastd/disks/disk_entries.h"
+#include "programs/ballastd/membership/enrollment.h"
 #include "programs/ballastd/process/host_memory.h"
 #include "programs/ballastd/process/pending_mounts.h"
 

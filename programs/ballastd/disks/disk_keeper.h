@@ -17,7 +17,7 @@
 #include "client/client.h"
 #include "common/env/files/file_system.h"
 #include "common/env/periodic_job.h"
-#include "common/metrics/source.h"
+#include "common/metrics/samples.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/security/security_directory.h"
@@ -25,6 +25,7 @@
 #include "importer/backup/added_disks.h"
 #include "programs/ballastd/disks/degraded_start.h"
 #include "programs/ballastd/disks/disk_survey.h"
+#include "protos/node_service.grpc.pb.h"
 #include "protos/node_service.pb.h"
 #include "services/chunkserver/server.h"
 
@@ -189,6 +190,19 @@ class DiskKeeper : public OwnChunkServers {
   PeriodicJob maintenance_;
 
   std::optional<metrics::Source> metrics_;
+};
+
+// The NodeDisks service. Thread-safe; the keeper outlives it.
+class DiskService final : public v1::NodeDisks::CallbackService {
+ public:
+  explicit DiskService(DiskKeeper& keeper) : keeper_(keeper) {}
+
+  grpc::ServerUnaryReactor* AddDisk(grpc::CallbackServerContext* context,
+                                    const v1::AddDiskRequest* request,
+                                    v1::AddDiskResponse* response) override;
+
+ private:
+  DiskKeeper& keeper_;
 };
 
 }  // namespace ballast::standalone

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballastd/disks/disk_keeper_add.h"
 
 #include <algorithm>
 #include <utility>
@@ -19,7 +18,6 @@
 #include "programs/ballastd/disks/disk_access.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/disks/disk_keeper.h"
-#include "programs/ballastd/disks/key_erasure.h"
 #include "programs/ballastd/process/pending_mounts.h"
 
 namespace ballast::standalone {

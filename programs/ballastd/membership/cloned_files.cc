@@ -11,7 +11,6 @@
 #include "importer/backup/added_disks.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/hold/hold_files.h"
-#include "programs/ballastd/hold/rollback.h"
 
 namespace ballast::standalone {
 namespace {

@@ -20,7 +20,6 @@
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
 #include "programs/ballastd/disks/disk_entries.h"
-#include "programs/ballastd/disks/key_erasure.h"
 #include "services/master/server.h"
 #include "services/shardctl/server.h"
 

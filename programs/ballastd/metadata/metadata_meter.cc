@@ -11,7 +11,6 @@
 #include "common/env/optional_thread.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/hold/hold_files.h"
-#include "programs/ballastd/hold/rollback.h"
 
 namespace ballast::standalone {
 namespace {

@@ -8,7 +8,7 @@
 #include "client/admin/redundancy.h"
 #include "common/env/clock.h"
 #include "common/env/periodic_job.h"
-#include "common/metrics/source.h"
+#include "common/metrics/samples.h"
 
 namespace ballast::standalone {
 

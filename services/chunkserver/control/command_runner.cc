@@ -7,7 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
 #include "common/types/error.h"
 
 namespace ballast::chunkserver {

@@ -9,7 +9,6 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
-#include "common/types/chunks/bundle.h"
 #include "common/types/chunks/stripe.h"
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"

@@ -9,7 +9,6 @@
 #include "client/chunk/chunk_transport.h"
 #include "client/outcome.h"
 #include "common/base/status_macros.h"
-#include "common/env/sockets/socket_stream.h"
 #include "common/env/sockets/tcp_socket.h"
 #include "common/rpc/bulk/bulk_dialer.h"
 #include "common/rpc/bulk/bulk_frame.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Slow members and links are waited for, and dead ones are not. All times are simulated.
 #include "common/base/log.h"
-#include "common/raft/election.h"
+#include "common/raft/replicated_log.h"
 #include "gtest/gtest.h"
 #include "tests/sim/raft/raft_cluster.h"
 

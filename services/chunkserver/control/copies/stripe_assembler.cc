@@ -9,7 +9,7 @@
 #include "common/base/reed_solomon.h"
 #include "common/base/status_macros.h"
 #include "common/types/chunks/blocks.h"
-#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
 #include "common/types/error.h"
 
 namespace ballast::chunkserver {

@@ -6,7 +6,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
-#include "common/types/chunks/bundle.h"
 #include "common/types/chunks/stripe.h"
 #include "common/types/migrations.h"
 #include "services/master/leader/leader.h"

@@ -5,7 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "common/base/status_macros.h"
-#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
 #include "common/types/error.h"
 #include "services/master/fleet/placement.h"
 #include "services/master/leader/erasure/stripe_scrub.h"

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "common/types/chunks/bundle.h"
 #include "common/types/chunks/profile_choice.h"
+#include "common/types/chunks/stripe.h"
 
 namespace ballast::master {
 namespace {

@@ -7,7 +7,6 @@
 #include <set>
 #include <utility>
 
-#include "common/types/chunks/bundle.h"
 #include "common/types/chunks/stripe.h"
 #include "services/master/metadata/chunks/stripe_table.h"
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
 #include "services/master/metadata/chunks/packed_map.h"
 
 namespace ballast::master {

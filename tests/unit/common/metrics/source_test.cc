@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/metrics/source.h"
 
 #include <gmock/gmock.h>
 #include <prometheus/text_serializer.h>
@@ -8,6 +7,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "common/env/executor.h"
+#include "common/metrics/samples.h"
 
 namespace ballast::metrics {
 namespace {

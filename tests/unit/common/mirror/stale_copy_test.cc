@@ -5,7 +5,7 @@
 #include "absl/strings/match.h"
 #include "common/base/byte_units.h"
 #include "common/mirror/layout.h"
-#include "common/mirror/mirror_open.h"
+#include "common/mirror/mirror.h"
 #include "common/mirror/tree_copy.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -11,7 +11,7 @@
 
 #include "common/base/rng.h"
 #include "common/env/clock.h"
-#include "common/env/sockets/socket_stream.h"
+#include "common/env/sockets/tcp_socket.h"
 #include "common/security/crypto.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

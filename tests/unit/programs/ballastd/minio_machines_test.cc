@@ -17,7 +17,6 @@
 #include "gmock/gmock.h"
 #include "importer/minio/disks/key_walker.h"
 #include "importer/s3/destination_space.h"
-#include "programs/ballastd/minio/check.h"
 #include "programs/ballastd/minio/hosts.h"
 #include "programs/ballastd/minio/machines.h"
 #include "programs/ballastd/minio/preparation.h"

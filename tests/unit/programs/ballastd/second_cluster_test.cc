@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballastd/membership/second_cluster.h"
 
 #include <gtest/gtest.h>
+
+#include "programs/ballastd/membership/clone_check.h"
 
 namespace ballast::standalone {
 namespace {

@@ -14,7 +14,6 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "programs/ballastd/hold/hold_files.h"
-#include "programs/ballastd/hold/rollback.h"
 #include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "tests/support/status_matchers.h"

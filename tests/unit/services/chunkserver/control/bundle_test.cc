@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pieces of bundles: their format, the commands that compute them, and reads of content. In virtual time.
-#include "common/types/chunks/bundle.h"
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
+#include "common/types/chunks/stripe.h"
 #include "common/types/error.h"
 #include "services/chunkserver/control/copies/content_reader.h"
 #include "services/chunkserver/control/copies/stripe_assembler.h"

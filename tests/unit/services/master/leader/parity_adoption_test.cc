@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "common/types/chunks/bundle.h"
 #include "common/types/chunks/stripe.h"
 #include "tests/unit/services/master/leader/stripe_world.h"
 

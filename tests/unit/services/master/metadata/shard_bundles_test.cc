@@ -3,7 +3,7 @@
 #include <functional>
 
 #include "absl/strings/escaping.h"
-#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
 #include "services/master/metadata/chunks/bundle_table.h"
 #include "services/master/metadata/requests.h"
 #include "services/master/metadata/shard/image_records.h"

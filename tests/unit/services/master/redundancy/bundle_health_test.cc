@@ -2,7 +2,7 @@
 // How a leader judges and repairs the pieces of a bundle.
 #include <set>
 
-#include "common/types/chunks/bundle.h"
+#include "common/types/chunks/stripe.h"
 #include "common/types/error.h"
 #include "services/master/maintenance/balance/removal_check.h"
 #include "services/master/maintenance/repair/copy_census.h"
