@@ -21,6 +21,14 @@ namespace {
 // More than anybody needs; "unlimited" is not taken at its word.
 constexpr rlim_t kWanted = 1 << 20;
 
+// http_proxy and https_proxy stay for `ballast import`; channels ignore them.
+bool IsForOtherPrograms(absl::string_view name, absl::string_view value) {
+  if (name == "GRPC_TRACE" || name == "GRPC_VERBOSITY") return false;  // they only log
+  // With /dev/null, packaging/launcher.c keeps the bundled OpenSSL from reading the machine's file.
+  if (name == "OPENSSL_CONF") return value != "/dev/null";
+  return absl::StartsWithIgnoreCase(name, "GRPC_");
+}
+
 }  // namespace
 
 void AllowManyDescriptors() {
@@ -46,18 +54,6 @@ int WriteAll(int fd, absl::string_view bytes) {
   }
   return 0;
 }
-
-namespace {
-
-// http_proxy and https_proxy stay for `ballast import`; channels ignore them.
-bool IsForOtherPrograms(absl::string_view name, absl::string_view value) {
-  if (name == "GRPC_TRACE" || name == "GRPC_VERBOSITY") return false;  // they only log
-  // With /dev/null, packaging/launcher.c keeps the bundled OpenSSL from reading the machine's file.
-  if (name == "OPENSSL_CONF") return value != "/dev/null";
-  return absl::StartsWithIgnoreCase(name, "GRPC_");
-}
-
-}  // namespace
 
 void ResetInheritedState() {
   std::vector<std::string> names;

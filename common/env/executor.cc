@@ -8,7 +8,6 @@
 #include <map>
 #include <optional>
 #include <thread>
-#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"

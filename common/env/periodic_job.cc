@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <list>
 #include <set>
-#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
@@ -25,6 +24,23 @@ struct JobTable {
 JobTable& ProcessJobs() {
   static auto* const table = new JobTable;
   return *table;
+}
+
+constexpr absl::Duration kJobRetryPauseMax = absl::Minutes(1);
+constexpr absl::Duration kJobOutageMax = absl::Minutes(2);
+constexpr uint64_t kJobFailuresMin = 3;
+constexpr uint64_t kJobDefiniteFailuresMax = 60;
+constexpr size_t kJobErrorBytesMax = 300;
+constexpr size_t kServiceErrorBytesMax = 1000;
+
+bool MayBeOutage(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+         absl::IsCancelled(status) || absl::IsAborted(status) || absl::IsInternal(status) ||
+         absl::IsUnknown(status) || absl::IsResourceExhausted(status);
+}
+
+bool JobHangs(const JobState& state, SteadyTime now) {
+  return state.last_progress.has_value() && now - *state.last_progress >= state.options.timeout;
 }
 
 }  // namespace
@@ -118,27 +134,6 @@ void PeriodicJob::Stop() { runner_->Stop(); }
 void PeriodicJob::Wake() { runner_->Wake(); }
 void PeriodicJob::Post(Task task) { runner_->Post(std::move(task)); }
 void PeriodicJob::NoteProgress() { runner_->NoteProgress(); }
-
-namespace {
-
-constexpr absl::Duration kJobRetryPauseMax = absl::Minutes(1);
-constexpr absl::Duration kJobOutageMax = absl::Minutes(2);
-constexpr uint64_t kJobFailuresMin = 3;
-constexpr uint64_t kJobDefiniteFailuresMax = 60;
-constexpr size_t kJobErrorBytesMax = 300;
-constexpr size_t kServiceErrorBytesMax = 1000;
-
-bool MayBeOutage(const absl::Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-         absl::IsCancelled(status) || absl::IsAborted(status) || absl::IsInternal(status) ||
-         absl::IsUnknown(status) || absl::IsResourceExhausted(status);
-}
-
-bool JobHangs(const JobState& state, SteadyTime now) {
-  return state.last_progress.has_value() && now - *state.last_progress >= state.options.timeout;
-}
-
-}  // namespace
 
 absl::Duration ApplyJobResult(const JobResult& result, SteadyTime now, absl::Time wall_now,
                               JobState& state) {

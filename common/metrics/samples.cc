@@ -8,10 +8,8 @@
 #include <map>
 #include <utility>
 
-#include "absl/synchronization/mutex.h"
 #include "common/base/check.h"
 #include "common/env/clock.h"
-#include "common/env/steady_condition.h"
 
 namespace ballast::metrics {
 

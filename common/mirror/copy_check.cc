@@ -2,11 +2,7 @@
 #include "common/mirror/copy_check.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <functional>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -341,21 +337,6 @@ class Repairer {
   RepairResult result_;
 };
 
-}  // namespace
-
-RepairResult RepairCopies(FileSystem& fs, const std::vector<std::string>& directories,
-                          const RepairOptions& options) {
-  return Repairer(fs, directories, options).Run();
-}
-
-RepairResult RepairTableCopies(FileSystem& fs, const std::vector<std::string>& directories,
-                               const std::string& name, const store::TableFile& table,
-                               const RepairOptions& options) {
-  return Repairer(fs, directories, options).RunOnTable(name, table);
-}
-
-namespace {
-
 constexpr uint64_t kReadAheadBytes = KiB(256);
 constexpr size_t kRecordAlignment = 8;
 
@@ -374,6 +355,17 @@ bool TakeRecord(SalvagedFile& copy, const WalHeader& header, MergedSegment& merg
 }
 
 }  // namespace
+
+RepairResult RepairCopies(FileSystem& fs, const std::vector<std::string>& directories,
+                          const RepairOptions& options) {
+  return Repairer(fs, directories, options).Run();
+}
+
+RepairResult RepairTableCopies(FileSystem& fs, const std::vector<std::string>& directories,
+                               const std::string& name, const store::TableFile& table,
+                               const RepairOptions& options) {
+  return Repairer(fs, directories, options).RunOnTable(name, table);
+}
 
 SalvagedFile::SalvagedFile(FileSystem& fs, const std::string& path, bool bypass_cache) {
   auto file = fs.Open(path, OpenMode::kRead);

@@ -4,13 +4,11 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/semaphore.h"
 #include "common/env/steady_condition.h"
 #include "common/mirror/layout.h"
-#include "common/mirror/record.h"
 
 namespace ballast::mirror {
 namespace {

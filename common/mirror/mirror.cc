@@ -13,7 +13,6 @@
 #include "common/env/files/private_files.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/layout.h"
-#include "common/mirror/mirrored_file_system.h"
 #include "common/mirror/tree_copy.h"
 #include "common/raft/storage/member_folder.h"
 

@@ -6,10 +6,8 @@
 #include <algorithm>
 #include <functional>
 #include <map>
-#include <string>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"

@@ -2,7 +2,6 @@
 #include "common/mirror/start_proof.h"
 
 #include <set>
-#include <string>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
@@ -53,6 +52,9 @@ PathSet UnseenPlaces(const std::vector<Finding>& findings, const Record& record)
   }
   return unseen;
 }
+
+constexpr absl::string_view kHostMagic = "BLSTHOST";
+constexpr uint32_t kHostVersion = 1;
 
 }  // namespace
 
@@ -135,13 +137,6 @@ bool VouchesForDropped(const HostRecord& stored, const Record& next,
   }
   return Vouches(stored, dropped);
 }
-
-namespace {
-
-constexpr absl::string_view kHostMagic = "BLSTHOST";
-constexpr uint32_t kHostVersion = 1;
-
-}  // namespace
 
 const HostDisk* HostRecord::Find(absl::string_view path) const {
   for (const HostDisk& disk : disks) {

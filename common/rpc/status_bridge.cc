@@ -4,7 +4,6 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "common/base/printable.h"
 #include "common/rpc/trust/process_security.h"
 #include "common/types/error.h"

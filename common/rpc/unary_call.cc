@@ -5,8 +5,6 @@
 #include <grpcpp/impl/codegen/proto_utils.h>
 #include <grpcpp/impl/rpc_method.h>
 
-#include <string>
-
 #include "absl/strings/str_cat.h"
 #include "common/rpc/peers/peer_watch.h"
 #include "common/rpc/status_bridge.h"

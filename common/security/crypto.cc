@@ -7,8 +7,6 @@
 #include <openssl/rand.h>
 
 #include <climits>
-#include <memory>
-#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "common/base/check.h"

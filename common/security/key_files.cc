@@ -3,7 +3,6 @@
 
 #include <cstdlib>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/cord.h"
 #include "absl/strings/escaping.h"
@@ -15,7 +14,6 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/byte_units.h"
 #include "common/base/crc.h"
-#include "common/env/files/file_system.h"
 #include "common/security/crypto.h"
 
 namespace ballast::security {

@@ -2,7 +2,6 @@
 #include "common/security/security_directory.h"
 
 #include <array>
-#include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"

@@ -307,6 +307,16 @@ class TlsStream final : public ByteStream {
   absl::string_view content_;  // decrypted
 };
 
+thread_local bool next_context_uses_aes128 = false;
+
+void OnNewTlsContext(void* context, void* /*data*/, CRYPTO_EX_DATA* /*all_data*/, int /*index*/,
+                     long /*number*/, void* /*pointer*/) {
+  if (std::exchange(next_context_uses_aes128, false)) {
+    // Every TLS 1.3 implementation has this suite.
+    SSL_CTX_set_ciphersuites(static_cast<SSL_CTX*>(context), "TLS_AES_128_GCM_SHA256");
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ByteStream>> ConnectTls(ByteStream& below,
@@ -324,20 +334,6 @@ absl::StatusOr<std::unique_ptr<ByteStream>> AcceptTls(ByteStream& below,
   ASSIGN_OR_RETURN(client, ReadCertificate(certificate));
   return stream;
 }
-
-namespace {
-
-thread_local bool next_context_uses_aes128 = false;
-
-void OnNewTlsContext(void* context, void* /*data*/, CRYPTO_EX_DATA* /*all_data*/, int /*index*/,
-                     long /*number*/, void* /*pointer*/) {
-  if (std::exchange(next_context_uses_aes128, false)) {
-    // Every TLS 1.3 implementation has this suite.
-    SSL_CTX_set_ciphersuites(static_cast<SSL_CTX*>(context), "TLS_AES_128_GCM_SHA256");
-  }
-}
-
-}  // namespace
 
 void UseAes128InNextTlsContext() {
   static std::once_flag once;

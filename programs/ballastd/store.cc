@@ -23,7 +23,6 @@
 #include "common/types/limits.h"
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/disks/disk_entries.h"
-#include "programs/ballastd/membership/clone_check.h"
 #include "programs/ballastd/membership/cloned_files.h"
 #include "programs/ballastd/membership/enrollment.h"
 #include "programs/ballastd/membership/join.h"
@@ -31,7 +30,6 @@
 #include "programs/ballastd/metadata/metadata_directories.h"
 #include "programs/ballastd/start/earlier_state.h"
 #include "programs/ballastd/start/start_settings.h"
-#include "programs/ballastd/start/start_wait.h"
 #include "s3/endpoint.h"
 
 namespace ballast::standalone {

@@ -5,8 +5,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -14,7 +12,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/admin/redundancy.h"
-#include "client/client.h"
 #include "common/env/files/file_system.h"
 #include "common/types/chunks/erasure_profile.h"
 #include "programs/ballastd/cluster/node_keeper.h"

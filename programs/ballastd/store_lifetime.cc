@@ -68,6 +68,8 @@ constexpr absl::Duration kAwaitSecured = absl::Seconds(30);
 constexpr absl::Duration kAwaitPeers = absl::Seconds(1);
 constexpr absl::Duration kLookAgainAfter = absl::Milliseconds(5);
 
+constexpr char kStopReporter[] = "stop";
+
 }  // namespace
 
 absl::Status Store::RunStartStep(const WaitObserver& observer,
@@ -165,12 +167,6 @@ void Store::AwaitDisks() {
 }
 
 // How a Store leaves its cluster's work to the other nodes, and stops.
-
-namespace {
-
-constexpr char kStopReporter[] = "stop";
-
-}  // namespace
 
 void Store::ReportStopping() {
   SetReporter(kStopReporter, [](NodeStorage& storage) {

@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <cstring>
 #include <fstream>
-#include <string>
 #include <utility>
 
 #include "absl/strings/match.h"

@@ -9,17 +9,13 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <sys/socket.h>
 #include <sys/uio.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cerrno>
 #include <climits>
-#include <cstdint>
 #include <cstring>
 #include <fstream>
-#include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/match.h"
@@ -122,6 +118,15 @@ std::vector<TcpEndpoint> Resolve(absl::string_view host) {
   return endpoints;
 }
 
+constexpr absl::Duration kCongestedDelay = absl::Milliseconds(100);
+constexpr absl::Duration kCongestionMemory = absl::Seconds(1);
+
+std::atomic<int64_t> congested_until_ms{0};  // since the clock's origin
+
+absl::Status ConnectionFailed(int error) {
+  return absl::UnavailableError(absl::StrCat("the connection failed: ", std::strerror(error)));
+}
+
 }  // namespace
 
 TcpEndpoint TcpEndpoint::Of(const sockaddr* address) {
@@ -197,15 +202,6 @@ TcpState TcpStateOf(int socket) {
   return {.established = info.tcpi_state == kTcpEstablished,
           .received_bytes = info.tcpi_bytes_received};
 }
-
-namespace {
-
-constexpr absl::Duration kCongestedDelay = absl::Milliseconds(100);
-constexpr absl::Duration kCongestionMemory = absl::Seconds(1);
-
-std::atomic<int64_t> congested_until_ms{0};  // since the clock's origin
-
-}  // namespace
 
 void NoteQueueDelay(absl::Duration delay) {
   if (delay < kCongestedDelay) return;
@@ -309,14 +305,6 @@ std::optional<uid_t> PeerUserOf(int socket) {
   // After a reset, the same addresses may belong to somebody else's connection.
   return TcpStateOf(socket).established ? user : std::nullopt;
 }
-
-namespace {
-
-absl::Status ConnectionFailed(int error) {
-  return absl::UnavailableError(absl::StrCat("the connection failed: ", std::strerror(error)));
-}
-
-}  // namespace
 
 void SocketStream::SetTimeouts(absl::Duration total, absl::Duration stall) {
   deadline_ = RealClock().SteadyNow() + total;

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Making a log, and what a start reads before the core's first event.
 #include <algorithm>
-#include <limits>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/raft/log/raft_log.h"

@@ -2,7 +2,6 @@
 #include "common/raft/log/raft_message.h"
 
 #include <memory>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"

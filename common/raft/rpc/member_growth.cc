@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/raft/rpc/member_growth.h"
 
-#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"

@@ -9,7 +9,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/raft/membership.h"
 #include "common/raft/storage/wal_format.h"

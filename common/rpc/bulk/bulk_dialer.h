@@ -2,12 +2,10 @@
 #pragma once
 
 #include <atomic>
-#include <cstdint>
 #include <list>
 #include <map>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"

@@ -11,7 +11,6 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/sockets/tcp_socket.h"
-#include "common/rpc/bulk/bulk_frame.h"
 #include "common/rpc/rpc_limits.h"
 #include "common/security/tls_stream.h"
 

@@ -18,6 +18,18 @@ constexpr absl::Duration kProbeTimeoutMin = absl::Milliseconds(250);
 constexpr int kRoundsPerDoubling = 3;
 constexpr int kProbeDoublingsMax = 3;
 
+constexpr size_t kControllersMax = 32;
+
+struct ControllerLists {
+  absl::Mutex mu;
+  std::map<std::string, std::vector<std::string>> by_cluster ABSL_GUARDED_BY(mu);
+};
+
+ControllerLists& SharedControllerLists() {
+  static auto* const kLists = new ControllerLists;
+  return *kLists;
+}
+
 }  // namespace
 
 std::vector<std::string> WithKnownControllers(std::vector<std::string> given,
@@ -65,22 +77,6 @@ bool IsNotLeaderWithoutHint(const absl::Status& status) {
 void AddKnownControllers(const std::string& cluster_id, std::vector<std::string> addresses) {
   RememberControllers(cluster_id, WithKnownControllers(std::move(addresses), cluster_id));
 }
-
-namespace {
-
-constexpr size_t kControllersMax = 32;
-
-struct ControllerLists {
-  absl::Mutex mu;
-  std::map<std::string, std::vector<std::string>> by_cluster ABSL_GUARDED_BY(mu);
-};
-
-ControllerLists& SharedControllerLists() {
-  static auto* const kLists = new ControllerLists;
-  return *kLists;
-}
-
-}  // namespace
 
 void RememberControllers(const std::string& cluster_id, const std::vector<std::string>& addresses) {
   const auto valid = [](const std::string& address) { return ValidateAddress(address).ok(); };

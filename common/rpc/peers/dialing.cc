@@ -9,7 +9,6 @@
 #include <poll.h>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/env/sockets/tcp_socket.h"
@@ -17,7 +16,6 @@
 #include "common/rpc/peers/address_lookups.h"
 #include "common/rpc/peers/health_check.h"
 #include "common/rpc/retry_policy.h"
-#include "common/rpc/trust/process_security.h"
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "common/types/error_texts.h"
@@ -50,6 +48,8 @@ std::string TargetOf(const std::string& address) {
   if (!ValidateAddress(address).ok() || !HasNumericHost(address)) return address;
   return absl::StrCat(address.front() == '[' ? "ipv6:" : "ipv4:", address);
 }
+
+constexpr int kSlowServerProbeMs = 1000;
 
 }  // namespace
 
@@ -87,12 +87,6 @@ std::shared_ptr<grpc::Channel> MakeEnrollmentChannel(const std::string& address,
   return grpc::CreateCustomChannel(
       address, authority.empty() ? UnverifiedTls() : VerifiedTls({authority, "", ""}), arguments);
 }
-
-namespace {
-
-constexpr int kSlowServerProbeMs = 1000;
-
-}  // namespace
 
 bool AcceptsConnections(const std::string& address) {
   return absl::c_any_of(ResolveTcpAddress(address), [](const TcpEndpoint& endpoint) {

@@ -5,7 +5,6 @@
 // programs replace getaddrinfo. The replacement differs from the system's only on those threads.
 #include <dlfcn.h>
 #include <netdb.h>
-#include <netinet/in.h>
 #include <pthread.h>
 
 #include <string>

@@ -5,7 +5,6 @@
 #include <atomic>
 #include <cstdint>
 
-#include "common/base/delay_estimator.h"
 #include "common/types/cluster/server_place.h"
 
 namespace ballast {
@@ -21,6 +20,9 @@ std::atomic<int64_t> peer_delay_ms = 0;
 double FactorFor(absl::Duration quiet, absl::Duration delay) {
   return absl::FDivDuration(TimeoutFor(quiet, delay, quiet * kPatienceFactorMax), quiet);
 }
+
+constexpr absl::Duration kProbeAgainAfterFailure = absl::Milliseconds(100);
+constexpr absl::Duration kPeerMemory = absl::Seconds(10);
 
 }  // namespace
 
@@ -50,13 +52,6 @@ absl::Duration ControlSilenceMax() {
   return std::max(3 * PeerSilence::kPatienceMax,
                   PeerSilence::kPatienceMax * patience_factor.load());
 }
-
-namespace {
-
-constexpr absl::Duration kProbeAgainAfterFailure = absl::Milliseconds(100);
-constexpr absl::Duration kPeerMemory = absl::Seconds(10);
-
-}  // namespace
 
 bool PeerSilence::BeginProbe(const std::string& address, absl::Duration interval,
                              absl::Duration now) {

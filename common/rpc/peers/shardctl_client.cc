@@ -9,8 +9,6 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
-#include "common/base/check.h"
-#include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/env/steady_condition.h"

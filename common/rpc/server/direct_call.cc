@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/rpc/server/direct_call.h"
 
-#include "common/rpc/status_bridge.h"
-
 namespace ballast {
 
 void DirectCall::Begin(std::shared_ptr<DirectCall> self) {

@@ -9,14 +9,11 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <cstring>
 #include <fstream>
 #include <sstream>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
-#include "absl/synchronization/mutex.h"
 #include "common/base/ip_network.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"

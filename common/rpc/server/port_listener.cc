@@ -12,7 +12,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -65,6 +64,11 @@ struct Registry {
 Registry& TheRegistry() {
   static auto* const registry = new Registry;
   return *registry;
+}
+
+bool IsClient(const Peer& peer) {
+  return peer.signs_calls ||
+         (peer.certificate.has_value() && peer.certificate->holder.role == Role::kClient);
 }
 
 }  // namespace
@@ -313,15 +317,6 @@ absl::Status ListenOnAllInterfaces() {
   }
   return absl::OkStatus();
 }
-
-namespace {
-
-bool IsClient(const Peer& peer) {
-  return peer.signs_calls ||
-         (peer.certificate.has_value() && peer.certificate->holder.role == Role::kClient);
-}
-
-}  // namespace
 
 std::optional<ConnectionTable::Id> ConnectionTable::Add(Id id, const std::string& address,
                                                         SteadyTime now) {

@@ -20,11 +20,8 @@
 #include "common/rpc/unary_call.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
-#include "common/security/security_directory.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/cluster/shard_config.h"
-#include "common/types/error.h"
-#include "protos/cluster_service.pb.h"
 
 namespace ballast {
 namespace {

@@ -3,14 +3,11 @@
 
 #include <algorithm>
 #include <set>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/match.h"
 #include "common/base/crc.h"
 #include "common/base/reed_solomon.h"
 #include "common/types/error.h"
-#include "common/types/ids.h"
 
 namespace ballast {
 

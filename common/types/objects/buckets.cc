@@ -2,7 +2,6 @@
 #include "common/types/objects/buckets.h"
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 
 namespace ballast {
 

@@ -4,7 +4,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/printable.h"
 #include "common/types/error.h"
-#include "common/types/limits.h"
 
 namespace ballast {
 namespace {

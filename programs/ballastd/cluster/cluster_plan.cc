@@ -7,7 +7,6 @@
 #include <tuple>
 
 #include "absl/algorithm/container.h"
-#include "client/health/cluster_nodes.h"
 #include "common/base/ip_network.h"
 #include "common/raft/membership.h"
 #include "common/types/cluster/nodes.h"

@@ -2,14 +2,11 @@
 #include "programs/ballastd/cluster/group_plan.h"
 
 #include <algorithm>
-#include <cstddef>
-#include <set>
 #include <tuple>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/functional/function_ref.h"
-#include "client/health/cluster_nodes.h"
 #include "common/types/cluster/nodes.h"
 #include "programs/ballastd/cluster/cluster_plan.h"
 
@@ -271,6 +268,19 @@ class GroupPlanner {
   const Group* forming_ = nullptr;  // or founding; there is at most one
 };
 
+size_t CountIn(const client::ZoneCounts& zones, const std::string& zone) {
+  const auto found = zones.find(zone);
+  return found == zones.end() ? 0 : found->second;
+}
+
+bool IsServing(const v1::GroupLayout::Group& group) {
+  return group.state() == v1::GroupLayout::STATE_SERVING;
+}
+
+bool HasVacancy(const v1::GroupLayout::Group& group) {
+  return std::cmp_less(group.seats_size(), kSeatsPerGroup);
+}
+
 }  // namespace
 
 std::optional<GroupStep> PlanGroupStep(const GroupsView& view) { return GroupPlanner(view).Plan(); }
@@ -329,23 +339,6 @@ bool IsDissolved(const v1::GetGroupStatusResponse& own, const v1::GroupLayout& l
   return client::FindGroup(applied, id) != nullptr ||
          (own.shard_count() == 0 && own.object_count() == 0);
 }
-
-namespace {
-
-size_t CountIn(const client::ZoneCounts& zones, const std::string& zone) {
-  const auto found = zones.find(zone);
-  return found == zones.end() ? 0 : found->second;
-}
-
-bool IsServing(const v1::GroupLayout::Group& group) {
-  return group.state() == v1::GroupLayout::STATE_SERVING;
-}
-
-bool HasVacancy(const v1::GroupLayout::Group& group) {
-  return std::cmp_less(group.seats_size(), kSeatsPerGroup);
-}
-
-}  // namespace
 
 SeatPlanner::SeatPlanner(const GroupsView& view, size_t seats_per_zone)
     : view_(view), seats_per_zone_(seats_per_zone) {

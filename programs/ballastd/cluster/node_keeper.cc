@@ -2,7 +2,6 @@
 #include "programs/ballastd/cluster/node_keeper.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -10,7 +9,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "catalog/records/job_reports.h"
-#include "client/admin/maintenance_client.h"
 #include "client/credentials.h"
 #include "client/health/cluster_nodes.h"
 #include "client/master/metadata_client.h"
@@ -19,7 +17,6 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/clock.h"
 #include "common/rpc/peers/patience.h"
-#include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server/direct_call.h"
 #include "common/rpc/server/grpc_server.h"
@@ -28,8 +25,6 @@
 #include "common/security/crypto.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
-#include "programs/ballastd/cluster/cluster_plan.h"
-#include "programs/ballastd/cluster/group_plan.h"
 #include "programs/ballastd/process/restart.h"
 #include "protos/drain_service.pb.h"
 

@@ -5,18 +5,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
-#include <optional>
 #include <set>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "admin/objects/services.h"
 #include "catalog/identity/access_keys.h"
-#include "client/client.h"
 #include "client/master/group_leader.h"
 #include "common/base/steady_time.h"
 #include "common/env/periodic_job.h"

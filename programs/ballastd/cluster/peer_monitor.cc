@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballastd/cluster/peer_monitor.h"
 
-#include <utility>
-
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -35,6 +33,8 @@ constexpr absl::Duration kMonitorTimeout = absl::Seconds(2);
 bool LacksLeader(const v1::GetMembersResponse& group) {
   return group.leader_address().empty() && client::FindMember(group, group.node_id()) != nullptr;
 }
+
+constexpr absl::Duration kHostCallLimit = absl::Seconds(2);
 
 }  // namespace
 
@@ -174,12 +174,6 @@ absl::Status PeerMonitor::RefreshPorts() {
   }
   return absl::OkStatus();
 }
-
-namespace {
-
-constexpr absl::Duration kHostCallLimit = absl::Seconds(2);
-
-}  // namespace
 
 absl::Status MasterHost::Start() {
   ASSIGN_OR_RETURN(auto server,

@@ -2,7 +2,6 @@
 #include "programs/ballastd/cluster/port_rotation.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "absl/algorithm/container.h"

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -16,7 +15,6 @@
 #include "common/mirror/copy_check.h"
 #include "common/mirror/record.h"
 #include "common/mirror/start_proof.h"
-#include "importer/backup/added_disks.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/membership/enrollment.h"
 #include "programs/ballastd/process/host_memory.h"
@@ -39,6 +37,16 @@ std::string DescribeMissing(const Survey& survey, const std::set<std::string>& m
                         directory.problem.message(), ")");
   }
   return "";
+}
+
+constexpr uint64_t kRoundsPerWitnessCheck = 10;
+
+std::string SecurityDirectoryOn(const std::string& disk) {
+  return JoinPath(disk, security::kSecurityDirectoryName);
+}
+
+bool HasOrGetsMetadata(const mirror::DiskState& disk) {
+  return disk.role == mirror::Role::kMember || disk.role == mirror::Role::kSyncing;
 }
 
 }  // namespace
@@ -147,20 +155,6 @@ absl::Status CheckMetadataIsNewest(FileSystem& fs, const Survey& survey,
                    ". Bring that disk back, or use --degraded to start without it and lose any "
                    "writes that only it has"));
 }
-
-namespace {
-
-constexpr uint64_t kRoundsPerWitnessCheck = 10;
-
-std::string SecurityDirectoryOn(const std::string& disk) {
-  return JoinPath(disk, security::kSecurityDirectoryName);
-}
-
-bool HasOrGetsMetadata(const mirror::DiskState& disk) {
-  return disk.role == mirror::Role::kMember || disk.role == mirror::Role::kSyncing;
-}
-
-}  // namespace
 
 std::vector<SurvivorState::Need> SurvivorState::ListNeeds() {
   using security::SecurityPart;

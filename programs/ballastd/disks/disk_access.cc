@@ -10,17 +10,14 @@
 #include <array>
 #include <cerrno>
 #include <climits>
-#include <cstdint>
 #include <cstdlib>
 #include <filesystem>
-#include <map>
 #include <sstream>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/printable.h"
-#include "common/env/files/file_system.h"
 #include "common/env/files/private_files.h"
 #include "common/raft/storage/member_folder.h"
 

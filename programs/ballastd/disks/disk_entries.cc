@@ -4,17 +4,14 @@
 #include <sys/stat.h>
 
 #include <cerrno>
-#include <vector>
 
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/env/files/file_system.h"
 #include "common/env/files/private_files.h"
 #include "common/mirror/layout.h"
 #include "common/security/security_directory.h"
 #include "importer/backup/added_disks.h"
-#include "importer/backup/install.h"
 #include "programs/ballastd/hold/hold_files.h"
 #include "programs/ballastd/metadata/backup_keeper.h"
 
@@ -36,6 +33,44 @@ bool IsSharedBySystem(const struct stat& directory) {
     }
   }
   return false;
+}
+
+absl::Status OverwriteWithZeros(FileSystem& fs, const std::string& path, uint64_t bytes) {
+  ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
+  const std::string zeros(std::min<uint64_t>(bytes, MiB(1)), '\0');
+  for (uint64_t offset = 0; offset < bytes; offset += zeros.size()) {
+    RETURN_IF_ERROR(file->WriteAt(offset, absl::string_view(zeros).substr(0, bytes - offset)));
+  }
+  return file->Sync();
+}
+
+absl::Status EraseEarlierKeys(FileSystem& fs, const std::string& disk) {
+  absl::Status status = EraseTree(fs, JoinPath(disk, kBackupDirectoryName));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(disk));
+  for (const std::string& name : names) {
+    if (!name.starts_with("metadata.before-") && name != hold::kAfterHoldName) continue;
+    status.Update(EraseTree(fs, JoinPath(disk, JoinPath(name, security::kSecurityDirectoryName))));
+  }
+  return status;
+}
+
+constexpr char kRemovalRecordName[] = "removed.pem";
+constexpr uint64_t kRemovalRecordBytesMax = 64 << 10;
+
+// Erases the sealing keys and the backups. The credentials stay, which the cluster has revoked and by
+// which a later start knows that.
+absl::Status EraseKeysOfRemovedNode(FileSystem& fs, const std::string& disk) {
+  absl::Status status = EraseEarlierKeys(fs, disk);
+  const std::string directory = JoinPath(disk, security::kSecurityDirectoryName);
+  for (const std::string& name : ListOrNone(fs, directory)) {
+    if (name.starts_with("sealing")) status.Update(EraseTree(fs, JoinPath(directory, name)));
+  }
+  return status;
+}
+
+void LogCompleteRemoval() {
+  LogWarning("ballastd.removal_complete",
+             {{"what", "the data of this machine has moved to the others"}});
 }
 
 }  // namespace
@@ -111,29 +146,6 @@ void MakeDiskPrivate(const std::string& directory) {
   }
 }
 
-namespace {
-
-absl::Status OverwriteWithZeros(FileSystem& fs, const std::string& path, uint64_t bytes) {
-  ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
-  const std::string zeros(std::min<uint64_t>(bytes, MiB(1)), '\0');
-  for (uint64_t offset = 0; offset < bytes; offset += zeros.size()) {
-    RETURN_IF_ERROR(file->WriteAt(offset, absl::string_view(zeros).substr(0, bytes - offset)));
-  }
-  return file->Sync();
-}
-
-absl::Status EraseEarlierKeys(FileSystem& fs, const std::string& disk) {
-  absl::Status status = EraseTree(fs, JoinPath(disk, kBackupDirectoryName));
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(disk));
-  for (const std::string& name : names) {
-    if (!name.starts_with("metadata.before-") && name != hold::kAfterHoldName) continue;
-    status.Update(EraseTree(fs, JoinPath(disk, JoinPath(name, security::kSecurityDirectoryName))));
-  }
-  return status;
-}
-
-}  // namespace
-
 absl::Status EraseTree(FileSystem& fs, const std::string& path) {
   struct stat info = {};
   if (lstat(path.c_str(), &info) != 0) {
@@ -159,29 +171,6 @@ absl::Status EraseKeysAndBackups(FileSystem& fs, const std::string& disk) {
   status.Update(EraseEarlierKeys(fs, disk));
   return status;
 }
-
-namespace {
-
-constexpr char kRemovalRecordName[] = "removed.pem";
-constexpr uint64_t kRemovalRecordBytesMax = 64 << 10;
-
-// Erases the sealing keys and the backups. The credentials stay, which the cluster has revoked and by
-// which a later start knows that.
-absl::Status EraseKeysOfRemovedNode(FileSystem& fs, const std::string& disk) {
-  absl::Status status = EraseEarlierKeys(fs, disk);
-  const std::string directory = JoinPath(disk, security::kSecurityDirectoryName);
-  for (const std::string& name : ListOrNone(fs, directory)) {
-    if (name.starts_with("sealing")) status.Update(EraseTree(fs, JoinPath(directory, name)));
-  }
-  return status;
-}
-
-void LogCompleteRemoval() {
-  LogWarning("ballastd.removal_complete",
-             {{"what", "the data of this machine has moved to the others"}});
-}
-
-}  // namespace
 
 void RecordCompleteRemoval(FileSystem& fs, const std::vector<std::string>& disks) {
   LogCompleteRemoval();

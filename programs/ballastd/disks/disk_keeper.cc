@@ -7,16 +7,13 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "client/admin/maintenance_client.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/optional_thread.h"
 #include "common/env/semaphore.h"
-#include "common/metrics/samples.h"
 #include "common/rpc/retry_policy.h"
-#include "common/types/cluster/nodes.h"
 #include "programs/ballastd/addresses.h"
 #include "services/chunkserver/control/neighbors.h"
 #include "services/shardctl/port_probe.h"
@@ -55,6 +52,16 @@ bool HasStoppedElsewhere(const v1::RegisteredServer& server, const std::string& 
   constexpr absl::Duration kTimeout = absl::Seconds(3);
   return HostOfAddress(server.address()) != HostOfAddress(own_address) &&
          !shardctl::FindUnreachable({server.address()}, kTimeout).empty();
+}
+
+constexpr uint64_t kReturnPauseRoundsMax = 30;
+
+// Reads of a hung disk may be served from the cache. A chunk server can start on a full one.
+bool RespondsToWrite(FileSystem& fs, const std::string& disk) {
+  const std::string probe = JoinPath(disk, "probe.tmp");
+  const absl::Status written = WriteFileAtomically(fs, probe, "probe");
+  fs.Remove(probe).IgnoreError();
+  return written.ok() || absl::IsResourceExhausted(written);
 }
 
 }  // namespace
@@ -483,20 +490,6 @@ bool DiskKeeper::WriteOwn(const v1::WriteSmallChunksRequest& request,
   return AnyServer(
       [&](chunkserver::Server& server) { return server.WriteOwn(request, response, done); });
 }
-
-namespace {
-
-constexpr uint64_t kReturnPauseRoundsMax = 30;
-
-// Reads of a hung disk may be served from the cache. A chunk server can start on a full one.
-bool RespondsToWrite(FileSystem& fs, const std::string& disk) {
-  const std::string probe = JoinPath(disk, "probe.tmp");
-  const absl::Status written = WriteFileAtomically(fs, probe, "probe");
-  fs.Remove(probe).IgnoreError();
-  return written.ok() || absl::IsResourceExhausted(written);
-}
-
-}  // namespace
 
 std::vector<std::string> ReturnWatch::Poll(const std::map<std::string, Recognize>& awaited) {
   ++round_;

@@ -16,8 +16,6 @@
 #include <filesystem>
 #include <set>
 #include <span>
-#include <string>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"

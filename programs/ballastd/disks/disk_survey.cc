@@ -4,7 +4,6 @@
 #include <filesystem>
 #include <iterator>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -12,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/mirror/layout.h"
-#include "common/mirror/record.h"
 #include "common/mirror/tree_copy.h"
 #include "common/raft/storage/member_folder.h"
 #include "common/types/error.h"
@@ -20,7 +18,6 @@
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/cluster/cluster_plan.h"
 #include "programs/ballastd/disks/degraded_start.h"
-#include "programs/ballastd/disks/disk_access.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/metadata/backup_keeper.h"
 #include "services/chunkserver/store/server_identity.h"

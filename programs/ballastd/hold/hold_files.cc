@@ -10,9 +10,7 @@
 #include <deque>
 #include <fstream>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
@@ -24,9 +22,7 @@
 #include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/env/files/file_system.h"
 #include "common/env/files/private_files.h"
-#include "common/mirror/layout.h"
 #include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/store/container_file.h"
 #include "services/chunkserver/store/server_identity.h"
@@ -127,6 +123,22 @@ absl::Status ReplaceMark(FileSystem& fs, const std::string& path) {
   RETURN_IF_ERROR(file->WriteAt(0, EncodeIdentity(identity)));
   RETURN_IF_ERROR(file->Sync());
   return fs.Rename(next, path);
+}
+
+constexpr char kManifestTitle[] = "ballast file hold, format 1\n";
+
+bool DecodeFile(absl::string_view text, Manifest::Files& files) {
+  const std::pair<std::string, std::string> entry = absl::StrSplit(text, absl::MaxSplits(' ', 1));
+  const std::string enclosed = absl::StrCat("/", entry.second, "/");
+  return !absl::StrContains(enclosed, "//") && !absl::StrContains(enclosed, "/../") &&
+         absl::SimpleAtoi(entry.first, &files[entry.second]);
+}
+
+bool DecodeLine(absl::string_view line, Manifest& manifest) {
+  if (absl::ConsumePrefix(&line, "saved ")) return DecodeFile(line, manifest.saved);
+  if (absl::ConsumePrefix(&line, "kept ")) return DecodeFile(line, manifest.kept);
+  return absl::ConsumePrefix(&line, "directories ") &&
+         absl::SimpleAtoi(line, &manifest.directories);
 }
 
 }  // namespace
@@ -261,26 +273,6 @@ bool WasInterrupted(const std::string& host, const std::string& name) {
   const std::string path = OpenMarkPath(host, name);
   return !host.empty() && ReadMark(path) == RunMark::kOwn && PosixFileSystem().Lock(path).ok();
 }
-
-namespace {
-
-constexpr char kManifestTitle[] = "ballast file hold, format 1\n";
-
-bool DecodeFile(absl::string_view text, Manifest::Files& files) {
-  const std::pair<std::string, std::string> entry = absl::StrSplit(text, absl::MaxSplits(' ', 1));
-  const std::string enclosed = absl::StrCat("/", entry.second, "/");
-  return !absl::StrContains(enclosed, "//") && !absl::StrContains(enclosed, "/../") &&
-         absl::SimpleAtoi(entry.first, &files[entry.second]);
-}
-
-bool DecodeLine(absl::string_view line, Manifest& manifest) {
-  if (absl::ConsumePrefix(&line, "saved ")) return DecodeFile(line, manifest.saved);
-  if (absl::ConsumePrefix(&line, "kept ")) return DecodeFile(line, manifest.kept);
-  return absl::ConsumePrefix(&line, "directories ") &&
-         absl::SimpleAtoi(line, &manifest.directories);
-}
-
-}  // namespace
 
 std::string EncodeIdentity(const FileIdentity& identity) {
   return absl::StrCat("origin ", identity.inode, " ", identity.born_ns, " ", identity.changed_ns,

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballastd/hold/hold_keeper.h"
 
-#include <map>
 #include <set>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"

@@ -5,14 +5,12 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
-#include "common/env/files/file_system.h"
 #include "programs/ballastd/hold/hold_files.h"
 #include "services/chunkserver/core/container_format.h"
 

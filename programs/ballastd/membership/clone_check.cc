@@ -10,17 +10,12 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <fstream>
 #include <map>
 #include <optional>
-#include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/status.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -43,7 +38,6 @@
 #include "common/rpc/unary_call.h"
 #include "common/security/certificates.h"
 #include "common/security/crypto.h"
-#include "common/security/security_directory.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
 #include "common/types/error_texts.h"
@@ -52,7 +46,6 @@
 #include "programs/ballastd/start/start_wait.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/master_service.pb.h"
-#include "protos/membership_service.pb.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/port_probe.h"

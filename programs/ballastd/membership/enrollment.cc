@@ -13,7 +13,6 @@
 #include <filesystem>
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/escaping.h"

@@ -5,8 +5,6 @@
 #include <unistd.h>
 
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"

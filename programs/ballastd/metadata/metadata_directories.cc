@@ -16,8 +16,6 @@
 #include "common/env/files/disk_reserve.h"
 #include "common/mirror/layout.h"
 #include "common/raft/storage/member_folder.h"
-#include "common/security/security_directory.h"
-#include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "services/master/server.h"

@@ -5,7 +5,6 @@
 
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "common/env/files/file_system.h"
 #include "common/env/optional_thread.h"

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballastd/metadata/metadata_repair.h"
 
-#include <cerrno>
-#include <cstring>
 #include <optional>
 #include <utility>
 
@@ -26,7 +24,6 @@
 #include "programs/ballastd/membership/enrollment.h"
 #include "programs/ballastd/metadata/metadata_directories.h"
 #include "programs/ballastd/process/restart.h"
-#include "programs/ballastd/start/start_wait.h"
 #include "services/master/metadata/database/object_database.h"
 
 namespace ballast::standalone {

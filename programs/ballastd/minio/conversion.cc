@@ -1,22 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballastd/minio/conversion.h"
 
-#include <memory>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "catalog/identity/access_keys.h"
 #include "catalog/keys/auto_encryption.h"
 #include "catalog/records/records.h"
-#include "client/public/cancellation.h"
 #include "client/public/client.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
@@ -26,13 +19,11 @@
 #include "common/types/error.h"
 #include "importer/backup/install.h"
 #include "importer/minio/disk_config.h"
-#include "importer/minio/disk_conversion.h"
 #include "importer/s3/destination_space.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/membership/enrollment.h"
 #include "programs/ballastd/minio/host_options.h"
 #include "programs/ballastd/minio/preparation.h"
-#include "programs/ballastd/minio/root_key.h"
 #include "programs/ballastd/start/key_wrapping.h"
 #include "programs/ballastd/start/start_wait.h"
 #include "s3/endpoint.h"

@@ -20,7 +20,6 @@
 #include "programs/ballastd/minio/root_key.h"
 #include "programs/ballastd/start/start_record.h"
 #include "programs/ballastd/store.h"
-#include "s3/endpoint.h"
 
 namespace ballast::standalone {
 

@@ -7,9 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <string>
 #include <system_error>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"

@@ -4,10 +4,7 @@
 #include <sys/resource.h>
 
 #include <algorithm>
-#include <atomic>
 #include <filesystem>
-#include <map>
-#include <memory>
 #include <set>
 #include <system_error>
 #include <utility>
@@ -26,12 +23,9 @@
 #include "common/rpc/status_bridge.h"
 #include "common/rpc/unary_call.h"
 #include "common/security/key_files.h"
-#include "importer/minio/disks/disk_files.h"
 #include "importer/s3/destination_space.h"
-#include "programs/ballastd/minio/conversion.h"
 #include "programs/ballastd/minio/host_options.h"
 #include "programs/ballastd/start/start_record.h"
-#include "protos/internal/minio_service.grpc.pb.h"
 
 namespace ballast::standalone {
 namespace {

@@ -9,14 +9,11 @@
 #include <cerrno>
 #include <ostream>
 #include <set>
-#include <string>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "catalog/buckets/deleted_buckets.h"
-#include "client/admin/maintenance_client.h"
 #include "client/health/protection.h"
 #include "client/object/uploads.h"
 #include "common/base/byte_units.h"
@@ -27,7 +24,6 @@
 #include "common/cli/text_file.h"
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"
-#include "common/rpc/peers/shardctl_client.h"
 #include "common/types/chunks/profile_choice.h"
 #include "common/types/cluster/nodes.h"
 #include "importer/backup/install.h"

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballastd/minio/root_key.h"
 
-#include <optional>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
@@ -15,7 +12,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "catalog/identity/access_keys.h"
 #include "catalog/records/records.h"
 #include "catalog/records/sealing_keys.h"
 #include "client/object/versions.h"
@@ -29,8 +25,6 @@
 #include "common/types/objects/key.h"
 #include "importer/minio/skipped_data.h"
 #include "programs/ballastd/membership/enrollment.h"
-#include "programs/ballastd/start/migrations.h"
-#include "programs/ballastd/start/start_record.h"
 
 namespace ballast::standalone {
 namespace {

@@ -11,10 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -36,7 +33,6 @@
 #include "common/cli/stop_signal.h"
 #include "common/cli/text_file.h"
 #include "common/env/files/file_system.h"
-#include "common/rpc/peers/shardctl_client.h"
 #include "common/types/error.h"
 #include "importer/backup/install.h"
 #include "programs/ballastd/disks/disk_entries.h"

@@ -6,12 +6,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "client/client.h"
 #include "common/cli/command_line.h"
 #include "programs/ballastd/minio/variables.h"
 #include "programs/ballastd/options.h"
 #include "programs/ballastd/store.h"
-#include "s3/endpoint.h"
 
 namespace ballast::standalone {
 

@@ -4,9 +4,7 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <memory>
 #include <optional>
 
 #include "absl/synchronization/mutex.h"
 #include "client/admin/redundancy.h"
-#include "common/env/clock.h"
 #include "common/env/periodic_job.h"
 #include "common/metrics/samples.h"
 

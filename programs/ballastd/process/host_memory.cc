@@ -16,7 +16,6 @@
 #include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
 #include "common/env/semaphore.h"
-#include "common/mirror/start_proof.h"
 #include "common/mirror/tree_copy.h"
 #include "common/security/crypto.h"
 #include "programs/ballastd/disks/disk_entries.h"

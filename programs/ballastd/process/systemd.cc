@@ -9,7 +9,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <memory>
-#include <string>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"

@@ -17,9 +17,7 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
-#include <thread>
 #include <utility>
-#include <vector>
 
 #include "common/base/log.h"
 #include "common/env/optional_thread.h"

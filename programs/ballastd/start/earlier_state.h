@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "client/public/client.h"
 #include "common/env/files/file_system.h"
 #include "common/env/periodic_job.h"
 #include "programs/ballastd/disks/disk_survey.h"

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -13,7 +12,6 @@
 #include "absl/strings/str_cat.h"
 #include "admin/console/console.h"
 #include "catalog/keys/vault/transit.h"
-#include "catalog/keys/vault/vault_wrapping.h"
 #include "catalog/keys/wrapped_nodes.h"
 #include "client/master/retry_loop.h"
 #include "client/public/cancellation.h"
@@ -175,6 +173,14 @@ bool IsCurrentSecretKey(const std::string& text) {
   return !key.empty() && security::SealingKeyId(key) == security::WrappingKeyId();
 }
 
+// Absolute and without links, with a slash at the end. Empty if that cannot be determined.
+std::string ResolvedAsDirectory(const std::string& path) {
+  std::error_code error;
+  const auto resolved =
+      std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
+  return error ? "" : (resolved / "").string();
+}
+
 }  // namespace
 
 absl::Status ValidateKeyWrapping(const Options& options) {
@@ -288,18 +294,6 @@ absl::Status KeyWrappingWatch::CheckStartWith(const Options& next) {
   if (status.ok()) return status;
   return {status.code(), absl::StrCat("its key files need Vault: ", status.message())};
 }
-
-namespace {
-
-// Absolute and without links, with a slash at the end. Empty if that cannot be determined.
-std::string ResolvedAsDirectory(const std::string& path) {
-  std::error_code error;
-  const auto resolved =
-      std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
-  return error ? "" : (resolved / "").string();
-}
-
-}  // namespace
 
 absl::StatusOr<std::optional<NodeReport>> CheckMasterKeyFile(
     const std::string& key_file, const std::vector<std::string>& directories, bool is_new_store) {

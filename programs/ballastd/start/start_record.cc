@@ -2,7 +2,6 @@
 #include "programs/ballastd/start/start_record.h"
 
 #include <nlohmann/json.hpp>
-#include <string>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"

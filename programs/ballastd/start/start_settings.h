@@ -8,7 +8,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "catalog/identity/access_keys.h"
-#include "client/client.h"
 #include "client/public/client.h"
 #include "common/env/files/file_system.h"
 #include "common/security/security_directory.h"

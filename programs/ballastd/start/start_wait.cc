@@ -51,6 +51,10 @@ absl::Status Retry(absl::FunctionRef<absl::Duration(const absl::Status&)> time_l
   }
 }
 
+constexpr absl::Duration kLookInterval = absl::Seconds(1);
+constexpr int kLooksToReport = 10;
+constexpr int kLooksToRestart = 20;
+
 }  // namespace
 
 void ExplainThreadShortage() {
@@ -142,14 +146,6 @@ absl::Status AwaitCluster(const WaitObserver& observer, absl::FunctionRef<absl::
     return status;
   });
 }
-
-namespace {
-
-constexpr absl::Duration kLookInterval = absl::Seconds(1);
-constexpr int kLooksToReport = 10;
-constexpr int kLooksToRestart = 20;
-
-}  // namespace
 
 struct StartWatchdog::Job {
   std::atomic<pid_t> thread{0};
