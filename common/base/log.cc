@@ -37,7 +37,7 @@ bool NeedsQuotes(absl::string_view value) {
          PrintableText(value) != value;
 }
 
-void WriteLogLine(LogLevel level, absl::string_view event, std::initializer_list<LogField> fields) {
+void WriteLogLine(LogLevel level, absl::string_view event, absl::Span<const LogField> fields) {
   std::string line(event);
   for (const LogField& field : fields) {
     if (NeedsQuotes(field.value)) {
@@ -56,7 +56,7 @@ void WriteLogLine(LogLevel level, absl::string_view event, std::initializer_list
 LogField::LogField(absl::string_view k, const absl::AlphaNum& v) : key(k), value(v.Piece()) {}
 LogField::~LogField() = default;
 
-void Log(LogLevel level, absl::string_view event, std::initializer_list<LogField> fields) {
+void Log(LogLevel level, absl::string_view event, absl::Span<const LogField> fields) {
   if (level >= log_threshold) WriteLogLine(level, event, fields);
 }
 

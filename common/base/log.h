@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "absl/types/span.h"
 
 // Structured log lines on standard error: time (UTC), level (D, I, W or E), event name, key=value
 // fields; values with spaces, quotes, '=' or control characters are quoted and escaped.
@@ -26,7 +27,7 @@ struct LogField {
   std::string value;
 };
 
-void Log(LogLevel level, absl::string_view event, std::initializer_list<LogField> fields = {});
+void Log(LogLevel level, absl::string_view event, absl::Span<const LogField> fields = {});
 
 inline void LogDebug(absl::string_view event, std::initializer_list<LogField> fields = {}) {
   Log(LogLevel::kDebug, event, fields);

@@ -17,8 +17,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "common/base/byte_units.h"
-#include "common/base/check.h"
 #include "common/base/printable.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/text_file.h"

@@ -98,12 +98,8 @@ Flag* Verb::FindSetting(const std::string& setting) {
       return &flag;
     }
   }
-  for (Flag& positional : positionals) {
-    if (positional.alias == setting) {
-      return &positional;
-    }
-  }
-  return nullptr;
+  const auto found = std::ranges::find(positionals, setting, &Flag::alias);
+  return found == positionals.end() ? nullptr : &*found;
 }
 
 std::string Verb::Path() const {

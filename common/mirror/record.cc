@@ -55,14 +55,12 @@ absl::Status WriteSlots(FileSystem& fs, const std::string& disk, const Record& r
 }  // namespace
 
 const Epoch* Record::Find(uint64_t id) const {
-  const auto found =
-      std::find_if(history.begin(), history.end(), [id](const Epoch& one) { return one.id == id; });
+  const auto found = std::ranges::find(history, id, &Epoch::id);
   return found == history.end() ? nullptr : &*found;
 }
 
 Use Record::UseOf(absl::string_view path) const {
-  const auto found = std::find_if(places.begin(), places.end(),
-                                  [path](const Place& one) { return one.path == path; });
+  const auto found = absl::c_find_if(places, [path](const Place& one) { return one.path == path; });
   return found == places.end() ? Use::kData : found->use;
 }
 

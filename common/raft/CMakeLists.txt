@@ -35,6 +35,6 @@ if(BALLAST_GRPC)
     SOURCES
       stored_members.cc
       log/member_log.cc
-      rpc/grpc_raft_transport.cc rpc/member_growth.cc rpc/membership_service.cc
+      rpc/grpc_raft_transport.cc rpc/membership_service.cc
     DEPS common_raft_driver common_raft_folder common_routing common_rpc ballast_grpc)
 endif()

@@ -42,8 +42,8 @@ bool Membership::IsVoter(NodeId node) const {
 }
 
 size_t Membership::VoterCount() const {
-  return std::count_if(members.begin(), members.end(),
-                       [](const auto& member) { return member.second.role == Role::kVoter; });
+  return std::ranges::count_if(
+      members, [](const auto& member) { return member.second.role == Role::kVoter; });
 }
 
 std::string Membership::AddressOf(NodeId node) const {

@@ -7,6 +7,7 @@
 #include <bit>
 #include <cmath>
 
+#include "absl/base/internal/endian.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
@@ -16,8 +17,6 @@ namespace ballast {
 namespace {
 
 constexpr double kCircle = 18446744073709551616.0;  // 2^64
-
-bool ById(const HashRing::Server& a, const HashRing::Server& b) { return a.id < b.id; }
 
 }  // namespace
 
@@ -51,20 +50,17 @@ std::vector<HashRing::Point> HashRing::PointsOf(const Server& server, uint32_t i
   std::string bytes = server.id + std::string(4, '\0');
   char* const number = bytes.data() + server.id.size();
   for (uint32_t i = 0; i < server.points; ++i) {
-    for (int byte = 0; byte < 4; ++byte) {
-      number[byte] = static_cast<char>(i >> (8 * byte));
-    }
+    absl::little_endian::Store32(number, i);
     points[i] = {StableHash(bytes), static_cast<uint16_t>(index)};
   }
   // Two points of one server at one place are as good as one.
-  std::sort(points.begin(), points.end(),
-            [](const Point& a, const Point& b) { return a.position < b.position; });
+  std::ranges::sort(points, {}, &Point::position);
   return points;
 }
 
 // Servers are numbered in the order of their ids, so ties by number are ties by id.
 absl::StatusOr<HashRing> HashRing::Make(std::vector<Server> servers) {
-  std::sort(servers.begin(), servers.end(), ById);
+  std::ranges::sort(servers, {}, &Server::id);
   RETURN_IF_ERROR(Check(servers));
   HashRing ring;
   ring.servers_ = std::move(servers);
@@ -74,8 +70,7 @@ absl::StatusOr<HashRing> HashRing::Make(std::vector<Server> servers) {
   }
   ring.points_.reserve(count + kPadding);
   for (uint32_t i = 0; i < ring.servers_.size(); ++i) {
-    const std::vector<Point> points = PointsOf(ring.servers_[i], i);
-    ring.points_.insert(ring.points_.end(), points.begin(), points.end());
+    ring.points_.append_range(PointsOf(ring.servers_[i], i));
   }
   std::sort(ring.points_.begin(), ring.points_.end(), [](const Point& a, const Point& b) {
     return a.position != b.position ? a.position < b.position : a.server < b.server;
@@ -88,7 +83,7 @@ absl::StatusOr<HashRing> HashRing::With(Server server) const {
   HashRing ring;
   ring.servers_.reserve(servers_.size() + 1);
   ring.servers_ = servers_;
-  const auto place = std::lower_bound(ring.servers_.begin(), ring.servers_.end(), server, ById);
+  const auto place = std::ranges::lower_bound(ring.servers_, server.id, {}, &Server::id);
   const auto index = static_cast<uint32_t>(place - ring.servers_.begin());
   const bool is_new = place == ring.servers_.end() || place->id != server.id;
   if (is_new) {
@@ -166,9 +161,7 @@ size_t HashRing::SearchIn(size_t begin, size_t end, uint64_t hash) const {
 }
 
 uint32_t HashRing::IndexOf(absl::string_view id) const {
-  const auto it = std::lower_bound(
-      servers_.begin(), servers_.end(), id,
-      [](const Server& server, absl::string_view value) { return server.id < value; });
+  const auto it = std::ranges::lower_bound(servers_, id, std::less(), &Server::id);
   return it == servers_.end() || it->id != id ? kNoServer
                                               : static_cast<uint32_t>(it - servers_.begin());
 }

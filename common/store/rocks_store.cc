@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <ranges>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -469,9 +470,8 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     std::vector<rocksdb::LiveFileMetaData> tables;
     db_->GetLiveFilesMetaData(&tables);
     if (tables.size() < 2 || files_->live_bytes() > kFullCompactionBytesMax) return;
-    std::vector<std::string> names;
-    names.reserve(tables.size());
-    for (const rocksdb::LiveFileMetaData& table : tables) names.push_back(table.name);
+    const auto names = tables | std::views::transform(&rocksdb::LiveFileMetaData::name) |
+                       std::ranges::to<std::vector>();
     rocksdb::CompactionOptions options;
     options.compression = rocksdb::kDisableCompressionOption;  // as configured
     options.output_file_size_limit = db_->GetOptions().target_file_size_base;
@@ -511,12 +511,6 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
 };
 
 }  // namespace
-
-StoreOpener RocksOpener(uint64_t memory_bytes) { return RocksOpener(memory_bytes, nullptr); }
-
-StoreOpener RocksOpener(uint64_t memory_bytes, RunOfKey run_of) {
-  return RocksOpener(memory_bytes, run_of, "");
-}
 
 StoreOpener RocksOpener(uint64_t memory_bytes, RunOfKey run_of, absl::string_view spacers) {
   // One buffer fills while another is flushed.

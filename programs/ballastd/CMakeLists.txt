@@ -22,10 +22,10 @@ if(BALLAST_GRPC)
       membership/clone_check.cc membership/enrollment.cc membership/join.cc membership/recovery.cc
       metadata/backup_keeper.cc metadata/metadata_directories.cc metadata/metadata_meter.cc
       metadata/metadata_repair.cc
-      minio/conversion.cc minio/host_options.cc minio/machines.cc
+      minio/conversion.cc minio/machines.cc
       minio/preparation.cc minio/root_key.cc minio/settings.cc
       process/health_metrics.cc process/host_memory.cc process/watchdogs.cc
-      start/earlier_state.cc start/greeting.cc start/key_wrapping.cc start/migrations.cc start/start_record.cc
+      start/earlier_state.cc start/greeting.cc start/key_wrapping.cc
       start/start_settings.cc start/start_wait.cc
     DEPS ballastd_logic chunkserver_server importer master_server shardctl_server)
   ballast_binary(ballastd SOURCES main.cc DEPS ballast_allocator ballastd_store grpc_lookups vector_gcm)

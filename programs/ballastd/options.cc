@@ -23,7 +23,7 @@
 #include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "programs/ballastd/disks/disk_entries.h"
-#include "programs/ballastd/minio/host_options.h"
+#include "programs/ballastd/minio/machines.h"
 #include "programs/ballastd/minio/settings.h"
 #include "programs/ballastd/process/systemd.h"
 #include "programs/ballastd/start/key_wrapping.h"

@@ -177,11 +177,9 @@ void Store::ReportStopping() {
 
 void Store::TransferLeadership() {
   const auto can_hand_over = [](const v1::GetMembersResponse& group) {
-    int successors = 0;
-    for (const v1::GroupMember& member : group.members()) {
-      if (member.voter() && member.responds() && member.node_id() != group.node_id()) ++successors;
-    }
-    return group.is_leader() && successors > 0;
+    return group.is_leader() && absl::c_any_of(group.members(), [&](const v1::GroupMember& member) {
+             return member.voter() && member.responds() && member.node_id() != group.node_id();
+           });
   };
   if (can_hand_over(master_->members())) master_->TransferLeadership();
   if (can_hand_over(shardctl_->members())) shardctl_->TransferLeadership(NodeId());

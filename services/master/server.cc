@@ -20,7 +20,6 @@
 #include "common/raft/log/raft_log.h"
 #include "common/raft/rpc/backup_service.h"
 #include "common/raft/rpc/grpc_raft_transport.h"
-#include "common/raft/rpc/member_growth.h"
 #include "common/raft/rpc/membership_service.h"
 #include "common/raft/stored_members.h"
 #include "common/rpc/peers/shardctl_watcher.h"

@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/log.h"
 #include "common/types/error.h"
 
 namespace ballast {
@@ -65,6 +64,19 @@ void RaftLog::PostToOwner(absl::AnyInvocable<void()> task) {
       task();
     }
   });
+}
+
+void RaftLog::PostToOwnerAfter(absl::Duration delay, absl::AnyInvocable<void()> task) {
+  owner_.RunAfter(delay, [alive = alive_, task = std::move(task)]() mutable {
+    if (*alive) task();
+  });
+}
+
+void RaftLog::LogEvent(LogLevel level, absl::string_view event,
+                       absl::Span<const LogField> fields) const {
+  std::vector<LogField> all = {{"group", options_.group.value()}, {"node", options_.self.value()}};
+  all.insert(all.end(), fields.begin(), fields.end());
+  Log(level, event, all);
 }
 
 // --- proposals and reads ------------------------------------------------------------------------
@@ -357,13 +369,12 @@ void RaftLog::TellRole() {
   }
   told_ = now;
   TellMembers();
-  LogInfo("raft.role", {{"group", options_.group.value()},
-                        {"node", options_.self.value()},
-                        {"term", core_term_},
-                        {"role", now.role == Role::kLeader     ? "leader"
-                                 : now.role == Role::kFollower ? "follower"
-                                                               : "candidate"},
-                        {"leader", now.leader.value_or(NodeId()).value()}});
+  LogEvent(LogLevel::kInfo, "raft.role",
+           {{"term", core_term_},
+            {"role", now.role == Role::kLeader     ? "leader"
+                     : now.role == Role::kFollower ? "follower"
+                                                   : "candidate"},
+            {"leader", now.leader.value_or(NodeId()).value()}});
   PostToOwner([this, now] {
     if (observer_) {
       observer_(now);
@@ -422,9 +433,7 @@ void RaftLog::Fail(const absl::Status& status) {
   if (options_.on_failure) {
     PostToOwner([this, status] { options_.on_failure(status); });
   } else {
-    LogError("raft.failed", {{"group", options_.group.value()},
-                             {"node", options_.self.value()},
-                             {"error", status.ToString()}});
+    LogEvent(LogLevel::kError, "raft.failed", {{"error", status.ToString()}});
   }
 }
 

@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
+#include "common/base/log.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/files/file_system.h"
@@ -432,6 +433,9 @@ class RaftLog final : public ReplicatedLog {
   void Fail(const absl::Status& status);
   // Runs on the owner unless the log is gone by then.
   void PostToOwner(absl::AnyInvocable<void()> task);
+  void PostToOwnerAfter(absl::Duration delay, absl::AnyInvocable<void()> task);
+  // Logs with the group and the node before `fields`.
+  void LogEvent(LogLevel level, absl::string_view event, absl::Span<const LogField> fields) const;
   // `work` runs on the disk executor, then `done` with its result on the owner.
   template <typename Result>
   void OnDisk(absl::AnyInvocable<Result(RaftDisk&)> work, absl::AnyInvocable<void(Result)> done) {

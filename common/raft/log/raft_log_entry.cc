@@ -3,7 +3,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/base/log.h"
 #include "common/raft/log/raft_log.h"
 #include "common/raft/storage/stored_log.h"
 #include "common/types/error.h"
@@ -58,20 +57,16 @@ void RaftLog::AskToEnter() {
   const bool tells = !told_missing_ && clock_.SteadyNow() - asking_since_ > kTellMissingAfter;
   told_missing_ |= tells;
   if (tells && suspect) {
-    LogWarning("raft.copy_waits",
-               {{"group", options_.group.value()},
-                {"node", options_.self.value()},
-                {"what",
-                 "its log may be an old copy, so it votes only after hearing from a leader or all "
-                 "other voters; start them, or if no other copy of this node has run since this "
-                 "one was made, start ballastd once with --degraded"}});
+    LogEvent(LogLevel::kWarning, "raft.copy_waits",
+             {{"what",
+               "its log may be an old copy, so it votes only after hearing from a leader or all "
+               "other voters; start them, or if no other copy of this node has run since this "
+               "one was made, start ballastd once with --degraded"}});
   } else if (tells) {
     const std::vector<NodeId> missing = entry_->Missing();
-    LogWarning(
-        "raft.newcomer_waits",
-        {{"group", options_.group.value()},
-         {"node", options_.self.value()},
-         {"what", missing.empty()
+    LogEvent(
+        LogLevel::kWarning, "raft.newcomer_waits",
+        {{"what", missing.empty()
                       ? std::string("its directory is new, and a majority of the group is "
                                     "unreachable or has no leader")
                       : absl::StrCat("its directory is new; it joins after hearing from voter ",
@@ -79,11 +74,7 @@ void RaftLog::AskToEnter() {
                                        absl::StrAppend(out, id.value());
                                      }))}});
   }
-  owner_.RunAfter(options_.fetch_retry, [this, alive = alive_] {
-    if (*alive) {
-      AskToEnter();
-    }
-  });
+  PostToOwnerAfter(options_.fetch_retry, [this] { AskToEnter(); });
 }
 
 void RaftLog::OnEntryQuestion(NodeId from, uint64_t incarnation) {
@@ -130,11 +121,7 @@ void RaftLog::Enter(const EntryDecision& decision) {
   OnDisk<absl::Status>(
       [decision](RaftDisk& disk) {
         if (decision.term != 0) {
-          const absl::Status hard =
-              disk.wal->Write({WalHard{.term = decision.term, .vote = decision.vote}});
-          if (!hard.ok()) {
-            return hard;
-          }
+          RETURN_IF_ERROR(disk.wal->Write({WalHard{.term = decision.term, .vote = decision.vote}}));
         }
         return disk.WriteVoter(decision.record);
       },
@@ -156,12 +143,11 @@ void RaftLog::Enter(const EntryDecision& decision) {
           core_term_ = decision.term;
           vote_ = decision.vote;
         }
-        LogInfo(decision.term == 0 ? "raft.founded"
-                : options_.joined  ? "raft.admitted"
-                                   : "raft.entered_again",
-                {{"group", options_.group.value()},
-                 {"node", options_.self.value()},
-                 {"floor", voter_.floor.index}});
+        LogEvent(LogLevel::kInfo,
+                 decision.term == 0 ? "raft.founded"
+                 : options_.joined  ? "raft.admitted"
+                                    : "raft.entered_again",
+                 {{"floor", voter_.floor.index}});
         Begin();
       });
 }
@@ -178,9 +164,7 @@ bool RaftLog::BelowFloor() const {
     below_floor_ = durable < log_.base_index() ||
                    LogEnd{.term = log_.TermAt(durable), .index = durable} < voter_.floor;
     if (!below_floor_ && voter_.floor.index > 1) {  // not of a group that began empty
-      LogInfo(
-          "raft.caught_up",
-          {{"group", options_.group.value()}, {"node", options_.self.value()}, {"index", durable}});
+      LogEvent(LogLevel::kInfo, "raft.caught_up", {{"index", durable}});
     }
   }
   return below_floor_;
@@ -202,11 +186,9 @@ bool RaftLog::SpeaksFor(Peer& peer, NodeId id, const RaftMessage& message) {
       kSilentTimeouts * static_cast<uint64_t>(absl::ToInt64Milliseconds(options_.election_timeout));
   if (peer.incarnation != 0 && NowMs() - peer.heard_ms < silence_ms) {
     if (!std::exchange(peer.told_twice, true)) {
-      LogWarning("raft.two_folders",
-                 {{"group", options_.group.value()},
-                  {"node", options_.self.value()},
-                  {"what", absl::StrCat("another directory claims to be voter ", id.value(),
-                                        " while the known one is alive; ignoring it")}});
+      LogEvent(LogLevel::kWarning, "raft.two_folders",
+               {{"what", absl::StrCat("another directory claims to be voter ", id.value(),
+                                      " while the known one is alive; ignoring it")}});
     }
     return false;
   }
@@ -312,11 +294,7 @@ uint64_t RaftLog::ReserveNeeded() const {
 
 void RaftLog::RoomTimer() {
   CheckRoom();
-  owner_.RunAfter(options_.room_check, [this, alive = alive_] {
-    if (*alive) {
-      RoomTimer();
-    }
-  });
+  PostToOwnerAfter(options_.room_check, [this] { RoomTimer(); });
 }
 
 void RaftLog::CheckRoom() {
@@ -414,12 +392,10 @@ void RaftLog::TellRoom(bool has_room) {
   if (std::exchange(told_room_, has_room) == has_room) {
     return;
   }
-  Log(has_room ? LogLevel::kInfo : LogLevel::kWarning,
-      has_room ? "raft.disk_has_room" : "raft.disk_full",
-      {{"group", options_.group.value()},
-       {"node", options_.self.value()},
-       {"free_bytes", room_.free_bytes},
-       {"what", has_room ? "all writes are accepted again" : room_.growth.message()}});
+  LogEvent(has_room ? LogLevel::kInfo : LogLevel::kWarning,
+           has_room ? "raft.disk_has_room" : "raft.disk_full",
+           {{"free_bytes", room_.free_bytes},
+            {"what", has_room ? "all writes are accepted again" : room_.growth.message()}});
   if (options_.on_room) {
     PostToOwner([this, has_room] { options_.on_room(has_room); });
   }
@@ -443,15 +419,13 @@ void RaftLog::WaitForRoom(const absl::Status& status, absl::AnyInvocable<void()>
     return;
   }
   if (!std::exchange(stalled_, true)) {
-    LogWarning("raft.write_waits", {{"group", options_.group.value()},
-                                    {"node", options_.self.value()},
-                                    {"error", status.ToString()}});
+    LogEvent(LogLevel::kWarning, "raft.write_waits", {{"error", status.ToString()}});
     room_.growth = MetadataFull(log_reserve_bytes());
     TellRoom(false);
   }
   TransferLeadership();  // others may have room
-  owner_.RunAfter(kWriteAgainAfter, [this, alive = alive_, again = std::move(again)]() mutable {
-    if (*alive && failed_.ok()) {
+  PostToOwnerAfter(kWriteAgainAfter, [this, again = std::move(again)]() mutable {
+    if (failed_.ok()) {
       again();
     }
   });

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/raft/log/raft_log.h"
 #include "common/raft/storage/stored_log.h"
@@ -300,10 +299,8 @@ void RaftLog::MembersChanged(const std::string& own_address) {
     if (node != options_.self) peers_.try_emplace(node.value());
   }
   if (begun_ && members().version > kFormattedVersion) {
-    LogInfo("raft.members", {{"group", options_.group.value()},
-                             {"node", options_.self.value()},
-                             {"version", members().version},
-                             {"members", MembersText(members())}});
+    LogEvent(LogLevel::kInfo, "raft.members",
+             {{"version", members().version}, {"members", MembersText(members())}});
   }
   TellRoutes();
   TellMembers();
@@ -384,9 +381,7 @@ void RaftLog::OnRemovalNotice(const RemovalNotice& notice) {
   }
   removal_ = notice.membership;
   followed_ = {};
-  LogInfo("raft.removed", {{"group", options_.group.value()},
-                           {"node", options_.self.value()},
-                           {"version", removal_.version}});
+  LogEvent(LogLevel::kInfo, "raft.removed", {{"version", removal_.version}});
   TellRole();
   TellMembers();
 }
@@ -402,8 +397,7 @@ void RaftLog::PollLevels(uint64_t term) {
     Send(node, RaftMessage::Of(query));
   }
   OnLevelReport(options_.self, {.query = query, .supported = options_.feature_level_supported});
-  owner_.RunAfter(2 * options_.election_timeout, [this, term, alive = alive_] {
-    if (!*alive) return;
+  PostToOwnerAfter(2 * options_.election_timeout, [this, term] {
     if (Leads() && level_ < BaseLevel() && level_in_flight_ == 0 &&
         std::exchange(warned_term_, term) != term) {
       LogWarning("raft.upgrade_needed",
@@ -454,9 +448,7 @@ absl::StatusOr<std::string> RaftLog::ApplyCommand(uint64_t index, absl::string_v
                      DecodeLevelRecord(command, options_.feature_level_supported));
     if (level > level_) {  // a snapshot's level may be ahead of its index
       level_ = level;
-      LogInfo("raft.feature_level", {{"group", options_.group.value()},
-                                     {"node", options_.self.value()},
-                                     {"feature_level", level}});
+      LogEvent(LogLevel::kInfo, "raft.feature_level", {{"feature_level", level}});
     }
     return std::string();
   }
@@ -622,9 +614,7 @@ absl::Status RaftLog::ReadState(FileSystem& fs, const RaftLogOptions& options,
                                 StateMachine& machine) {
   ASSIGN_OR_RETURN(const StoredLog stored, ReadStored(fs, options));
   SnapshotStore snapshots(fs, JoinPath(options.folder, "snapshot"),
-                          {.cluster_id = options.cluster_id,
-                           .group = options.group.value(),
-                           .configuration = FormattedConfiguration(options)});
+                          SnapshotOwnerOf(options, FormattedConfiguration(options)));
   return ApplyStoredLog(stored, snapshots, options.feature_level_supported, machine).status();
 }
 
@@ -638,14 +628,9 @@ absl::Status RaftLog::ForceLoneVoter(FileSystem& fs, const RaftLogOptions& optio
     return absl::FailedPreconditionError(absl::StrCat(
         "node ", options.self.value(), " has never received the metadata: recover another node"));
   }
-  RaftDisk disk(fs, options.folder,
-                {.cluster_id = options.cluster_id,
-                 .group = options.group.value(),
-                 .configuration = FormattedConfiguration(options)},
-                [&] {
-                  return options.mark_membership_format ? options.mark_membership_format(fs)
-                                                        : absl::OkStatus();
-                });
+  RaftDisk disk(fs, options.folder, SnapshotOwnerOf(options, FormattedConfiguration(options)), [&] {
+    return options.mark_membership_format ? options.mark_membership_format(fs) : absl::OkStatus();
+  });
   GiveTables(options, disk, machine);
   ASSIGN_OR_RETURN(
       const FeatureLevel level,

@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/raft/log/raft_log.h"
 #include "common/raft/storage/stored_log.h"
@@ -179,11 +178,8 @@ absl::Status RaftLog::Grow(FileSystem& fs, const RaftLogOptions& lone,
   const auto disk_of = [&fs](const RaftLogOptions& options) {
     const ballast_craft_config config = CoreConfig(options);
     const std::unique_ptr<ballast_craft, CoreDeleter> core(ballast_craft_create(&config));
-    return std::make_unique<RaftDisk>(
-        fs, options.folder,
-        SnapshotStore::Owner{.cluster_id = options.cluster_id,
-                             .group = options.group.value(),
-                             .configuration = ConfigurationOf(core.get())});
+    return std::make_unique<RaftDisk>(fs, options.folder,
+                                      SnapshotOwnerOf(options, ConfigurationOf(core.get())));
   };
   const std::unique_ptr<RaftDisk> before = disk_of(lone);
   const std::unique_ptr<RaftDisk> after = disk_of(grown);
@@ -210,9 +206,7 @@ absl::StatusOr<StoredLog> RaftLog::ReadStored(FileSystem& fs, const RaftLogOptio
   RETURN_IF_ERROR(Validate(options));
   const std::string configuration = FormattedConfiguration(options);
   SnapshotStore snapshots(fs, JoinPath(options.folder, "snapshot"),
-                          {.cluster_id = options.cluster_id,
-                           .group = options.group.value(),
-                           .configuration = configuration});
+                          SnapshotOwnerOf(options, configuration));
   WalReplay replay;
   RETURN_IF_ERROR(Wal::Read(fs, WalFolder(options), WalOptions(options, nullptr), &replay));
   ASSIGN_OR_RETURN(const SnapshotStore::Found found,
@@ -270,10 +264,7 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
   }
   Recovered recovered;
   recovered.disk = std::make_unique<RaftDisk>(
-      fs, options.folder,
-      SnapshotStore::Owner{.cluster_id = options.cluster_id,
-                           .group = options.group.value(),
-                           .configuration = configuration},
+      fs, options.folder, SnapshotOwnerOf(options, configuration),
       [&fs, mark = options.mark_membership_format] { return mark ? mark(fs) : absl::OkStatus(); });
   SnapshotStore& snapshots = recovered.disk->snapshots;
   ASSIGN_OR_RETURN(recovered.disk->wal,

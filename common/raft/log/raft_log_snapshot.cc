@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 
-#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/raft/log/raft_log.h"
 #include "common/raft/storage/stored_log.h"
@@ -140,8 +139,7 @@ void RaftLog::NextPiece() {
         for (const store::TableFile& table : own_->checkpoint.tables) {
           own_->files.push_back({.name = table.name, .bytes = table.bytes, .crc = table.crc});
         }
-        std::sort(own_->files.begin(), own_->files.end(),
-                  [](const SnapshotFile& a, const SnapshotFile& b) { return a.name < b.name; });
+        std::ranges::sort(own_->files, {}, &SnapshotFile::name);
         own_->written = true;
         CommitOwnSnapshotIfDurable();
         return;
@@ -198,8 +196,8 @@ void RaftLog::NextPiece() {
           NextPiece();  // somebody waits, or the next one is already due
           return;
         }
-        owner_.RunAfter(kPieceRests * (clock_.SteadyNow() - begun), [this, id, alive = alive_] {
-          if (*alive && own_.has_value() && own_->id == id) {
+        PostToOwnerAfter(kPieceRests * (clock_.SteadyNow() - begun), [this, id] {
+          if (own_.has_value() && own_->id == id) {
             NextPiece();
           }
         });
@@ -244,10 +242,8 @@ void RaftLog::OwnSnapshotCommitted(const absl::Status& status) {
     trim_write_ = write_next_;
     log_.TrimTo(trim);
   }
-  LogInfo("raft.snapshot_taken", {{"group", options_.group.value()},
-                                  {"node", options_.self.value()},
-                                  {"index", id.index},
-                                  {"images", own_->files.size()}});
+  LogEvent(LogLevel::kInfo, "raft.snapshot_taken",
+           {{"index", id.index}, {"images", own_->files.size()}});
   EndOwnSnapshot(absl::OkStatus());
   Took(result, update, {});
   RemoveOldSnapshots();
@@ -258,9 +254,7 @@ void RaftLog::EndOwnSnapshot(const absl::Status& status) {
     return;
   }
   if (!status.ok()) {
-    LogWarning("raft.snapshot_ended", {{"group", options_.group.value()},
-                                       {"node", options_.self.value()},
-                                       {"error", status.ToString()}});
+    LogEvent(LogLevel::kWarning, "raft.snapshot_ended", {{"error", status.ToString()}});
     bytes_since_snapshot_ += own_->log_bytes;
     if (!absl::IsResourceExhausted(status) && !absl::IsAborted(status)) {
       ProbeDisk();
@@ -418,10 +412,7 @@ void RaftLog::OnInstall(NodeId from, CoreMessage message) {
   fetch_->source = from;
   fetch_->install = std::move(message);
   fetch_->id = id;
-  LogInfo("raft.fetch", {{"group", options_.group.value()},
-                         {"node", options_.self.value()},
-                         {"from", from.value()},
-                         {"index", id.index}});
+  LogEvent(LogLevel::kInfo, "raft.fetch", {{"from", from.value()}, {"index", id.index}});
   RequestPage();
 }
 
@@ -441,11 +432,7 @@ void RaftLog::SendRequest() {
                                                     .offset = fetch_->offset}));
   // Each repetition puts another page ahead of the source's heartbeats.
   const absl::Duration retry = options_.fetch_retry + election_timeout_ - options_.election_timeout;
-  owner_.RunAfter(retry, [this, alive = alive_, request = fetch_->request] {
-    if (*alive) {
-      FetchTimer(request);
-    }
-  });
+  PostToOwnerAfter(retry, [this, request = fetch_->request] { FetchTimer(request); });
 }
 
 void RaftLog::FetchTimer(uint64_t request) {
@@ -587,10 +574,8 @@ void RaftLog::FetchTableIfMissing() {
 // The leader sends its message again; then everything starts anew. What was written of the images
 // is removed.
 void RaftLog::EndFetch(absl::string_view why) {
-  LogWarning("raft.fetch_ended", {{"group", options_.group.value()},
-                                  {"node", options_.self.value()},
-                                  {"index", fetch_->id.index},
-                                  {"reason", std::string(why)}});
+  LogEvent(LogLevel::kWarning, "raft.fetch_ended",
+           {{"index", fetch_->id.index}, {"reason", std::string(why)}});
   fetch_.reset();
   RemoveOldSnapshots();
 }
@@ -603,8 +588,8 @@ void RaftLog::StepInstall() {
   if (message.core.term < core_term_) {
     if (followed_.term != core_term_) {
       fetch_->writing = true;  // there is nothing to ask for
-      owner_.RunAfter(options_.fetch_retry, [this, alive = alive_, id = fetch_->id] {
-        if (*alive && failed_.ok() && fetch_.has_value() && fetch_->id == id) {
+      PostToOwnerAfter(options_.fetch_retry, [this, id = fetch_->id] {
+        if (failed_.ok() && fetch_.has_value() && fetch_->id == id) {
           StepInstall();
         }
       });
@@ -704,9 +689,7 @@ void RaftLog::Installed() {
   members_.Reset(*std::move(membership));
   TellCoreMembers();
   MembersChanged(address);
-  LogInfo("raft.installed", {{"group", options_.group.value()},
-                             {"node", options_.self.value()},
-                             {"index", snapshot_.index}});
+  LogEvent(LogLevel::kInfo, "raft.installed", {{"index", snapshot_.index}});
   ballast_craft_update update;
   const int result = ballast_craft_snapshot_installed(core_.get(), NowMs(), snapshot_.index,
                                                       snapshot_.term, &update);

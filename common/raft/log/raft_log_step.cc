@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/log.h"
 #include "common/raft/log/raft_log.h"
 #include "common/raft/storage/stored_log.h"
 
@@ -457,14 +456,12 @@ void RaftLog::OnTimer() {
   }
   if (core_state_ == BALLAST_CRAFT_FOLLOWER && is_voter && !IsLone() && !BelowFloor()) {
     const auto leader = peers_.find(followed_.leader.value());
-    LogInfo("raft.election",
-            {{"group", options_.group.value()},
-             {"node", options_.self.value()},
-             {"term", core_term_},
-             {"why", leader == peers_.end() || followed_.term != core_term_
-                         ? std::string("this term has no leader")
-                         : absl::StrCat("no message from leader ", followed_.leader.value(),
-                                        " for ", now - leader->second.heard_ms, " ms")}});
+    LogEvent(LogLevel::kInfo, "raft.election",
+             {{"term", core_term_},
+              {"why", leader == peers_.end() || followed_.term != core_term_
+                          ? std::string("this term has no leader")
+                          : absl::StrCat("no message from leader ", followed_.leader.value(),
+                                         " for ", now - leader->second.heard_ms, " ms")}});
   }
   ballast_craft_update update;
   const int result = ballast_craft_timeout(core_.get(), now, &update);

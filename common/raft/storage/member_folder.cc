@@ -263,10 +263,6 @@ absl::Status MakeSpare(MemberIdentity& identity) {
   return Validate(identity);
 }
 
-MemberFolder::MemberFolder(std::string folder, std::unique_ptr<FileLock> lock,
-                           MemberIdentity identity)
-    : folder_(std::move(folder)), lock_(std::move(lock)), identity_(std::move(identity)) {}
-
 absl::StatusOr<std::unique_ptr<MemberFolder>> MemberFolder::Open(FileSystem& fs,
                                                                  const std::string& folder,
                                                                  absl::string_view service) {

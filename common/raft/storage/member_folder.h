@@ -109,7 +109,8 @@ class MemberFolder {
   std::string log_folder() const { return JoinPath(folder_, "log"); }
 
  private:
-  MemberFolder(std::string folder, std::unique_ptr<FileLock> lock, MemberIdentity identity);
+  MemberFolder(std::string folder, std::unique_ptr<FileLock> lock, MemberIdentity identity)
+      : folder_(std::move(folder)), lock_(std::move(lock)), identity_(std::move(identity)) {}
 
   const std::string folder_;
   const std::unique_ptr<FileLock> lock_;

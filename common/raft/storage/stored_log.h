@@ -26,6 +26,11 @@ struct StoredLog {
   MembershipHistory members;
 };
 
+inline SnapshotStore::Owner SnapshotOwnerOf(const RaftLogOptions& options,
+                                            std::string configuration) {
+  return {options.cluster_id, options.group.value(), std::move(configuration)};
+}
+
 // The membership of the CHANGE entry at `index`, with the formatted addresses if it has none.
 absl::StatusOr<Membership> MembershipOfEntry(const RaftLogOptions& options, uint64_t index,
                                              absl::string_view payload);

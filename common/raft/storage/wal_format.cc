@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/crc.h"
+#include "common/base/status_macros.h"
 #include "common/raft/storage/wire_bytes.h"
 
 namespace ballast {
@@ -192,11 +193,7 @@ absl::StatusOr<WalRecord> DecodeWalRecord(const WalFrame& frame) {
       break;
     }
     case kEntries: {
-      absl::StatusOr<WalRecord> entries = DecodeEntries(in);
-      if (!entries.ok()) {
-        return entries.status();
-      }
-      record = *std::move(entries);
+      ASSIGN_OR_RETURN(record, DecodeEntries(in));
       break;
     }
     case kReset: {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "absl/base/internal/endian.h"
 #include "absl/strings/string_view.h"
 
 // Little-endian integers at the end of a string, and a bounds-checked reader of them: the only way
@@ -13,11 +14,7 @@ namespace ballast {
 
 inline void PutU8(std::string* out, uint8_t v) { out->push_back(static_cast<char>(v)); }
 
-inline void StoreU32(char* to, uint32_t v) {
-  for (int i = 0; i < 4; ++i) {
-    to[i] = static_cast<char>(v >> (8 * i));
-  }
-}
+inline void StoreU32(char* to, uint32_t v) { absl::little_endian::Store32(to, v); }
 
 inline void PutU16(std::string* out, uint16_t v) {
   PutU8(out, static_cast<uint8_t>(v));

@@ -42,9 +42,6 @@ std::vector<std::string> WithKnownControllers(std::vector<std::string> given,
   return given;
 }
 
-ControllerRoute::ControllerRoute(std::vector<std::string> given)
-    : given_(std::move(given)), route_(given_) {}
-
 bool ControllerRoute::IsGiven(const std::string& address) const {
   return absl::c_linear_search(given_, address);
 }

@@ -19,7 +19,8 @@ namespace ballast {
 class ControllerRoute {
  public:
   // Requires: `given` is not empty.
-  explicit ControllerRoute(std::vector<std::string> given);
+  explicit ControllerRoute(std::vector<std::string> given)
+      : given_(std::move(given)), route_(given_) {}
 
   const std::string& current() const { return route_.current(); }
   bool IsGiven(const std::string& address) const;

@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "common/types/limits.h"
 
@@ -30,8 +32,16 @@ struct ErasureProfile {
   }
 
   // "4+2"; nothing unless that is a valid profile with parity.
-  static std::optional<ErasureProfile> Parse(absl::string_view text);
-  std::string ToString() const;
+  static std::optional<ErasureProfile> Parse(absl::string_view text) {
+    if (text.size() != 3 || !absl::ascii_isdigit(text[0]) || text[1] != '+' ||
+        !absl::ascii_isdigit(text[2])) {
+      return std::nullopt;
+    }
+    const ErasureProfile profile{static_cast<uint32_t>(text[0] - '0'),
+                                 static_cast<uint32_t>(text[2] - '0')};
+    return profile.coded() && profile.valid() ? std::optional(profile) : std::nullopt;
+  }
+  std::string ToString() const { return absl::StrCat(data, "+", parity); }
 
   uint32_t fragments() const { return data + parity; }
   bool coded() const { return parity > 0; }

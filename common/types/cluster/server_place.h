@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "common/types/chunks/erasure_profile.h"
@@ -16,21 +18,35 @@ namespace ballast {
 
 // Where a chunk server is: its host, and its name on that host. Names repeat across hosts.
 
-bool OnSameHost(absl::string_view a, absl::string_view b);
+inline bool OnSameHost(absl::string_view a, absl::string_view b) {
+  return HostOfAddress(a) == HostOfAddress(b);
+}
 
 // True if both have the same name, or without a name the same address, on one host: one of them is
 // a new disk in the place of the other.
-bool InSamePlace(const v1::RegisteredServer& a, const v1::RegisteredServer& b);
+inline bool InSamePlace(const v1::RegisteredServer& a, const v1::RegisteredServer& b) {
+  return a.name() == b.name() &&
+         (a.name().empty() ? a.address() == b.address() : OnSameHost(a.address(), b.address()));
+}
 
 // The same host and the same zone: they fail together.
-bool OnSameMachine(const v1::RegisteredServer& a, const v1::RegisteredServer& b);
+inline bool OnSameMachine(const v1::RegisteredServer& a, const v1::RegisteredServer& b) {
+  return a.zone() == b.zone() && OnSameHost(a.address(), b.address());
+}
 
 // In avoid_server_ids, this prefix and a server's id stand for all servers of its machine.
 inline constexpr absl::string_view kMachineOfPrefix = "machine/";
-std::string MachineOfServer(absl::string_view server_id);
+inline std::string MachineOfServer(absl::string_view server_id) {
+  return absl::StrCat(kMachineOfPrefix, server_id);
+}
 
 // True if `server` has a name, and a later server is in the same place.
-bool WasReplaced(const v1::Registry& registry, const v1::RegisteredServer& server);
+inline bool WasReplaced(const v1::Registry& registry, const v1::RegisteredServer& server) {
+  return !server.name().empty() &&
+         absl::c_any_of(registry.servers(), [&](const v1::RegisteredServer& other) {
+           return other.server_index() > server.server_index() && InSamePlace(server, other);
+         });
+}
 
 // The bytes of each disk, by failure domain.
 using FailureDomains = std::vector<std::vector<uint64_t>>;

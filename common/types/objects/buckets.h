@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 
@@ -26,8 +27,15 @@ inline bool IsMutableInVersion(absl::string_view name) {
 }
 
 // "null" for 0, otherwise 16 hexadecimal digits in lower case. ParseVersionId accepts nothing else.
-std::string VersionIdText(uint64_t version_id);
-std::optional<uint64_t> ParseVersionId(absl::string_view text);
+inline std::string VersionIdText(uint64_t version_id) {
+  return version_id == 0 ? "null" : absl::StrCat(absl::Hex(version_id, absl::kZeroPad16));
+}
+
+inline std::optional<uint64_t> ParseVersionId(absl::string_view text) {
+  uint64_t id = 0;
+  if (text != "null" && !absl::SimpleHexAtoi(text, &id)) return std::nullopt;
+  return VersionIdText(id) == text ? std::optional(id) : std::nullopt;
+}
 
 // In replication, this stands for all keys that are in no bucket and are not reserved
 // (docs/design/replication.md#pending-keys). No bucket can have the name.

@@ -22,7 +22,6 @@
 #include "importer/s3/destination_space.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/membership/enrollment.h"
-#include "programs/ballastd/minio/host_options.h"
 #include "programs/ballastd/minio/preparation.h"
 #include "programs/ballastd/start/key_wrapping.h"
 #include "programs/ballastd/start/start_wait.h"

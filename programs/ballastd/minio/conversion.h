@@ -18,7 +18,7 @@
 #include "importer/minio/disk_conversion.h"
 #include "programs/ballastd/minio/machines.h"
 #include "programs/ballastd/minio/root_key.h"
-#include "programs/ballastd/start/start_record.h"
+#include "programs/ballastd/start/start_settings.h"
 #include "programs/ballastd/store.h"
 
 namespace ballast::standalone {

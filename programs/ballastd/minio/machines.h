@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "client/public/cancellation.h"
@@ -22,6 +23,7 @@
 namespace ballast::standalone {
 
 struct ConversionFlags;
+struct Options;
 
 // A store that has served has a key or a bucket.
 absl::StatusOr<bool> IsUnused(client::Client& client);
@@ -137,5 +139,23 @@ class MinioMachines {
   std::atomic<bool> takes_part_ = false;
   std::atomic<bool> finished_ = false;
 };
+
+// False for a store of an earlier release whose directory has such a name.
+bool HasDiskUrls(const Options& options);
+
+// Replaces the URLs with this machine's paths, and makes their hosts the peers.
+// Requires: HasDiskUrls, and the S3 flags and secrets are resolved. INVALID_ARGUMENT.
+absl::Status ResolveMinioHosts(Options& options);
+
+// Signs of a MinIO that runs on its disks. It holds no lock on them.
+
+// FAILED_PRECONDITION if a process that this one can see is a MinIO server with one of `disks`.
+// Processes in other containers are not seen.
+absl::Status CheckNoMinioRuns(const std::vector<std::string>& disks);
+
+// When a MinIO last started on one of `disks` or wrote to it, in nanoseconds of Unix time; 0: not known.
+int64_t LastMinioWrite(const std::vector<std::string>& disks);
+// The same for its last change of an identity, a policy or a bucket's settings.
+int64_t LastChangeOfMinioRights(const std::vector<std::string>& disks);
 
 }  // namespace ballast::standalone

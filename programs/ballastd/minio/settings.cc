@@ -37,7 +37,7 @@
 #include "importer/backup/install.h"
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/metadata/metadata_directories.h"
-#include "programs/ballastd/minio/host_options.h"
+#include "programs/ballastd/minio/machines.h"
 #include "programs/ballastd/minio/root_key.h"
 #include "programs/ballastd/start/key_wrapping.h"
 #include "programs/ballastd/start/start_settings.h"

@@ -26,7 +26,7 @@
 #include "programs/ballastd/disks/disk_entries.h"
 #include "programs/ballastd/disks/disk_survey.h"
 #include "programs/ballastd/metadata/metadata_directories.h"
-#include "programs/ballastd/start/start_record.h"
+#include "programs/ballastd/start/start_settings.h"
 #include "programs/ballastd/start/start_wait.h"
 #include "protos/findings.pb.h"
 #include "s3/waiting_endpoint.h"

@@ -2,8 +2,8 @@
 // The feature level in the log of a single member. Groups: tests/sim/raft/upgrade_sim_test.cc.
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/raft/log/member_log.h"
 #include "common/raft/log/raft_log.h"
-#include "common/raft/rpc/member_growth.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/shardctl/core/config_machine.h"
 #include "tests/support/hex_example.h"

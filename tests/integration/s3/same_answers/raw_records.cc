@@ -20,7 +20,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/types/objects/key.h"
-#include "programs/ballastd/start/start_record.h"
+#include "programs/ballastd/start/start_settings.h"
 #include "replication/limitations/records.h"
 #include "s3/integrations/ldap/accounts.h"
 #include "s3/integrations/oidc/provider_store.h"

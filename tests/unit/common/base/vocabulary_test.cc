@@ -11,8 +11,8 @@
 #include "absl/status/statusor.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/base/strong_id.h"
 #include "common/base/uuid.h"
+#include "common/types/ids.h"
 #include "gtest/gtest.h"
 
 namespace ballast {

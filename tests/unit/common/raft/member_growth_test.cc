@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/raft/rpc/member_growth.h"
 
 #include <memory>
 #include <string>

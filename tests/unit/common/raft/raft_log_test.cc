@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "common/base/log.h"
-#include "common/raft/rpc/member_growth.h"
+#include "common/raft/log/member_log.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/set_machine.h"

@@ -5,8 +5,8 @@
 
 #include "absl/strings/match.h"
 #include "common/base/uuid.h"
+#include "common/raft/log/member_log.h"
 #include "common/raft/log/raft_log.h"
-#include "common/raft/rpc/member_growth.h"
 #include "common/raft/storage/member_folder.h"
 #include "common/security/security_directory.h"
 #include "services/chunkserver/store/chunk_store.h"

@@ -4,8 +4,8 @@
 
 #include "absl/synchronization/notification.h"
 #include "common/env/executor.h"
+#include "common/raft/log/member_log.h"
 #include "common/raft/log/raft_log.h"
-#include "common/raft/rpc/member_growth.h"
 #include "common/store/rocks_store.h"
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"
