@@ -67,23 +67,6 @@ std::string SubcommandsText(const Verb& verb) {
   return text;
 }
 
-constexpr size_t kFractionDigitsMax = 18;  // 10^18 * 1 TiB fits into 128 bits
-
-struct Unit {
-  absl::string_view name;
-  uint64_t bytes;
-};
-constexpr Unit kUnits[] = {{"", 1},
-                           {"B", 1},
-                           {"KiB", KiB(1)},
-                           {"MiB", MiB(1)},
-                           {"GiB", GiB(1)},
-                           {"TiB", TiB(1)},
-                           {"KB", 1000},
-                           {"MB", 1'000'000},
-                           {"GB", 1'000'000'000},
-                           {"TB", 1'000'000'000'000}};
-
 }  // namespace
 
 Verb* Verb::Find(const std::string& wanted) const {
@@ -137,6 +120,27 @@ std::string HelpText(const Verb& verb) {
 }  // namespace ballast::cli
 
 namespace ballast {
+namespace {
+
+constexpr size_t kFractionDigitsMax = 18;  // 10^18 * 1 TiB fits into 128 bits
+
+struct Unit {
+  absl::string_view name;
+  uint64_t bytes;
+};
+constexpr Unit kUnits[] = {{"", 1},
+                           {"B", 1},
+                           {"KiB", KiB(1)},
+                           {"MiB", MiB(1)},
+                           {"GiB", GiB(1)},
+                           {"TiB", TiB(1)},
+                           {"KB", 1000},
+                           {"MB", 1'000'000},
+                           {"GB", 1'000'000'000},
+                           {"TB", 1'000'000'000'000}};
+
+}  // namespace
+
 bool ParseNumber(absl::string_view text, uint64_t* value) {
   // SimpleAtoi alone would take blanks and signs.
   return !text.empty() && std::all_of(text.begin(), text.end(), absl::ascii_isdigit) &&

@@ -29,7 +29,6 @@
 #include "common/cli/disk_arguments.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/files/file_system.h"
-#include "common/env/optional_thread.h"
 #include "common/env/semaphore.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/mount_table.h"

@@ -44,6 +44,7 @@
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/membership/enrollment.h"
 #include "programs/ballastd/start/start_wait.h"
+#include "programs/ballastd/store.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/master_service.pb.h"
 #include "services/chunkserver/store/server_identity.h"

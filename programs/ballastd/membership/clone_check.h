@@ -9,17 +9,20 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/env/files/file_system.h"
+#include "common/mirror/mirror.h"
 #include "common/rpc/trust/trust_agent.h"
 #include "common/security/security_directory.h"
 #include "programs/ballastd/membership/cloned_files.h"
-#include "programs/ballastd/store.h"
 #include "protos/membership_service.pb.h"
+#include "services/shardctl/server.h"
 
 // Looks for another process with the identity on this machine's disks (docs/operations/cluster.md).
 // These functions block, and use the credentials that the process has applied. A store
 // that is not secured has no other machines, and passes.
 
 namespace ballast::standalone {
+
+struct StoreOptions;
 
 // Whether --cluster-address replaces the stored address.
 bool ChangesAddress(const security::StoredSecurity& stored, const StoreOptions& options);

@@ -59,7 +59,8 @@ TEST(StrongIdTest, IsOrderedHashableAndPrintable) {
   EXPECT_EQ(RedId(1).Next(), RedId(2));
   EXPECT_EQ(RedId().value(), 0u);
   EXPECT_EQ(absl::Hash<RedId>()(RedId(5)), absl::Hash<RedId>()(RedId(5)));
-  EXPECT_EQ((std::unordered_set<RedId>{RedId(1), RedId(1), RedId(2)}).size(), 2u);
+  EXPECT_EQ((std::unordered_set<RedId, absl::Hash<RedId>>{RedId(1), RedId(1), RedId(2)}).size(),
+            2u);
   std::ostringstream out;
   out << RedId(77) << " " << TinyId(65);
   EXPECT_EQ(out.str(), "77 65");
