@@ -61,7 +61,6 @@ struct Router::Exchange {
   ErrorFormat format = ErrorFormat::kS3;
   std::string detail = "";      // for the logs
   bool of_application = false;  // from a client of S3 that is not one of Ballast's programs
-  absl::StatusOr<bool> expects_minio = false;  // as in Call
   const Dialect* dialect = &Dialect::Amazon();
   std::vector<HeaderField> signed_headers = {};  // those of `request`, if others were dropped
   // Set by Admit.
@@ -269,7 +268,7 @@ void Router::Handle(const Request& request, Response& response) {
   if ((of_metrics || IsAdminRequest(request)) && !of_website &&
       BucketOfHost(host, options_.domains).empty()) {
     response.AddHeader("x-amz-id-2", NextRequestId());
-    if (ReplacesMinio().value_or(false)) AddHeadersOfMinio(response);
+    if (ReplacesMinio()) AddHeadersOfMinio(response);
     response.AddHeader("Vary", "Origin");
     const Handler* const admin = of_metrics ? metrics_ : admin_;
     return admin != nullptr ? HandleDocument(request, response, *admin)
@@ -291,11 +290,11 @@ void Router::HandleAs(const std::string& access_key_id, const Request& request,
   Run(request, &caller, /*of_website=*/false, response);
 }
 
-absl::StatusOr<bool> Router::ReplacesMinio() {
+bool Router::ReplacesMinio() {
   if (const std::optional<bool> known = replaces_minio_) return *known;
-  absl::StatusOr<bool> read = buckets_.ReplacesMinio();
+  const absl::StatusOr<bool> read = buckets_.ReplacesMinio();
   if (read.ok()) replaces_minio_ = *read;
-  return read;
+  return read.value_or(false);
 }
 
 // Some apply to the whole host, so no single bucket decides on them.
@@ -447,8 +446,7 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   }
   if (!of_console) {
     exchange.of_application = !IsSentByBallast(request);  // whose keys must stay as they are
-    if (exchange.of_application) exchange.expects_minio = ReplacesMinio();
-    const bool as_minio = exchange.expects_minio.value_or(false);
+    const bool as_minio = exchange.of_application && ReplacesMinio();
     if (as_minio) exchange.dialect = &Dialect::Minio();
     const auto cors = AddCorsHeaders(exchange);
     if (as_minio) AddHeadersOfMinio(exchange.response);
@@ -655,7 +653,7 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
             .sts_parameters = exchange.format == ErrorFormat::kSts ? &exchange.query : nullptr};
   call.throttle = exchange.throttle;
   call.dialect = exchange.dialect;
-  call.expects_minio = exchange.expects_minio;
+  call.of_application = exchange.of_application;
   // Policies can depend on what the bodies of these operations say.
   const bool by_body = operation.subresource == "delete" ||
                        (operation.method == "PUT" && (operation.subresource == "retention" ||

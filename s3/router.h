@@ -98,7 +98,7 @@ class Router {
   absl::Status DispatchWebsite(Exchange& exchange);
   absl::Status Dispatch(Exchange& exchange);
   // As Buckets::ReplacesMinio, which changes only with a start. It is read until that succeeds.
-  absl::StatusOr<bool> ReplacesMinio();
+  bool ReplacesMinio();
   void AddHeadersOfMinio(Response& response);
   absl::StatusOr<Caller> Authenticate(Exchange& exchange);
   absl::Status AdmitTrace(Exchange& exchange);

@@ -74,8 +74,7 @@ struct Call {
   std::map<uint64_t, std::string> kept_ids = {};  // see objects/replicas.h
 
   const Dialect* dialect = &Dialect::Amazon();
-  // Whether it comes from an application, to the S3 port of a store that replaces MinIO.
-  absl::StatusOr<bool> expects_minio = false;
+  bool of_application = false;  // from a client of S3 that is not one of Ballast's programs
 
   // For work that a lookup has shown; see AdmissionTicket::Enter.
   absl::Status AwaitTurn(const Work& work) const {

@@ -73,7 +73,10 @@ iam::Decision EvaluateFor(const Call& call, iam::AccessRequest request) {
 
 // This shows what the caller means, and gives no right: whoever may set an ACL may set a policy.
 absl::StatusOr<bool> ExpectsMinio(const Call& call) {
-  return call.principal.is_store() || call.principal.minio_rules ? call.expects_minio : false;
+  if (!call.of_application || !(call.principal.is_store() || call.principal.minio_rules))
+    return false;
+  // Not the router's cached answer: another machine may have been given MinIO's root key since.
+  return call.buckets.ReplacesMinio();
 }
 
 // Checksums, the ETag and the sizes of parts take the rest of what an object can hold.
