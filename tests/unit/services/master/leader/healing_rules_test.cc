@@ -83,6 +83,52 @@ TEST_F(HealingRulesTest, ADrainEndsWhenTheServersListsAreEmptyAndNotBefore) {
   EXPECT_THAT(Drain(1).blocked(), IsEmpty());
 }
 
+TEST_F(HealingRulesTest, ADrainCountsAndMovesTheChunksOfInterruptedWritesBeforeTheyExpire) {
+  StartServers(3);
+  Eager();
+  mlog::Command reserve;
+  reserve.mutable_reserve_draft()->set_handle_count(1);
+  reserve.mutable_reserve_draft()->set_expiry_ms(3'600'000);
+  Propose(reserve);
+  const ChunkHandle of_spare(ShardId(0), 1);
+  const ChunkHandle of_draft = Begin().handle;
+  for (const ChunkHandle handle : {of_spare, of_draft}) {
+    for (const uint32_t index : {1, 2}) server(index).Put(handle);
+  }
+  sim_.RunFor(absl::Seconds(6));
+  BeginDrain(1);
+  sim_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(Drain(1).bytes_left(), 2000u);
+  sim_.RunFor(absl::Minutes(3));
+  EXPECT_TRUE(Drain(1).done());
+  EXPECT_THAT(Holders(of_spare), UnorderedElementsAre(2, 3));
+  EXPECT_THAT(Holders(of_draft), UnorderedElementsAre(2, 3));
+}
+
+TEST_F(HealingRulesTest, ADrainSaysThatTheChunkOfAnInterruptedWriteCannotMove) {
+  StartServers(1);
+  server(1).Put(Begin().handle);
+  sim_.RunFor(absl::Seconds(6));
+  BeginDrain(1);
+  sim_.RunFor(absl::Minutes(3));
+  EXPECT_FALSE(Drain(1).done());
+  EXPECT_THAT(Drain(1).blocked(), HasSubstr("interrupted writes"));
+}
+
+TEST_F(HealingRulesTest, ADrainCountsTheBytesThatAwaitTheirDeletion) {
+  StartServers(4);
+  Eager();
+  Store({1, 2, 3});
+  const Written aborted = Store({1, 2, 3});
+  sim_.RunFor(absl::Seconds(6));
+  server(1).refusals = {{v1::Command::kDeleteReplica, v1::REASON_OVERLOADED}};
+  Abort(aborted);
+  BeginDrain(1);
+  sim_.RunFor(absl::Minutes(1));
+  EXPECT_EQ(Drain(1).chunks_left(), 2u);
+  EXPECT_EQ(Drain(1).bytes_left(), 2000u);
+}
+
 TEST_F(HealingRulesTest, AServerThatDiesInTheMiddleOfItsDrainIsNotDrained) {
   StartServers(5);
   Eager();
