@@ -158,6 +158,7 @@ void Leader::Tick() {
   scrub.Tick();
   adoption.Tick();
   parity_adoption.Tick();
+  inherited_spares.Tick();
   commands.Flush();
   CorrectLocations();
   default_replicas.Tick();

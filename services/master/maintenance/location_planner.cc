@@ -258,6 +258,7 @@ void GarbagePlanner::Step(ReplicaMap& replicas, const ChunkCatalog& catalog, con
     ++examined;
     switch (catalog.StandingOf(special.handle)) {
       case HandleStanding::kGarbage:
+        counting_[special.server].unrecorded_bytes += special.facts.length_bytes;
         if (gates.is_alive(special.server) &&
             replicas.IsComplete(special.server, special.handle.shard()) &&
             gates.is_settled(special.handle.shard()) &&
@@ -271,6 +272,8 @@ void GarbagePlanner::Step(ReplicaMap& replicas, const ChunkCatalog& catalog, con
         digesting_.Add(special.handle, special.facts);
         break;
       case HandleStanding::kReferenced:
+        counting_[special.server].unrecorded_bytes += special.facts.length_bytes;
+        break;
       case HandleStanding::kNotOurs:
         break;
     }
@@ -283,19 +286,14 @@ void GarbagePlanner::Step(ReplicaMap& replicas, const ChunkCatalog& catalog, con
   }
   if (turns_.empty()) {
     ++rounds_;
-    quarantined_ = std::exchange(counting_, {});
+    counted_ = std::exchange(counting_, {});
     digest_ = std::exchange(digesting_, {});
   }
 }
 
-uint64_t GarbagePlanner::QuarantinedCount(ServerIndex server) const {
-  const auto it = quarantined_.find(server);
-  return it == quarantined_.end() ? 0 : it->second.count;
-}
-
-uint64_t GarbagePlanner::QuarantinedBytes(ServerIndex server) const {
-  const auto it = quarantined_.find(server);
-  return it == quarantined_.end() ? 0 : it->second.bytes;
+GarbagePlanner::Tally GarbagePlanner::TallyOf(ServerIndex server) const {
+  const auto it = counted_.find(server);
+  return it == counted_.end() ? Tally() : it->second;
 }
 
 }  // namespace ballast::master

@@ -135,9 +135,11 @@ class GarbagePlanner {
             size_t examine_max, absl::FunctionRef<void(const GarbageReplica&)> emit);
 
   // Handles on that server that this group cannot account for, as of the last full round.
-  uint64_t QuarantinedCount(ServerIndex server) const;
-  uint64_t QuarantinedBytes(ServerIndex server) const;
-  // Of those handles on all servers; 0 if there are none.
+  uint64_t QuarantinedCount(ServerIndex server) const { return TallyOf(server).count; }
+  uint64_t QuarantinedBytes(ServerIndex server) const { return TallyOf(server).bytes; }
+  // Likewise of the other replicas without a record: garbage, and chunks that are not sealed.
+  uint64_t UnrecordedBytes(ServerIndex server) const { return TallyOf(server).unrecorded_bytes; }
+  // Of the quarantined handles on all servers; 0 if there are none.
   uint64_t quarantine_digest() const { return digest_.value(); }
   // Full rounds that have ended.
   uint64_t rounds() const { return rounds_; }
@@ -150,15 +152,17 @@ class GarbagePlanner {
   struct Tally {
     uint64_t count = 0;
     uint64_t bytes = 0;
+    uint64_t unrecorded_bytes = 0;
   };
   void BeginRound(const ReplicaMap& replicas);
+  Tally TallyOf(ServerIndex server) const;
 
   std::deque<Cursor> turns_;  // one for each shard that this round has not finished
   uint64_t rounds_ = 0;
-  std::map<ServerIndex, Tally> counting_;     // of the round under way
-  std::map<ServerIndex, Tally> quarantined_;  // of the last one
-  ReplicaDigest digesting_;                   // of the round under way
-  ReplicaDigest digest_;                      // of the last one
+  std::map<ServerIndex, Tally> counting_;  // of the round under way
+  std::map<ServerIndex, Tally> counted_;   // of the last one
+  ReplicaDigest digesting_;                // of the round under way
+  ReplicaDigest digest_;                   // of the last one
 };
 
 }  // namespace ballast::master

@@ -134,6 +134,10 @@ void PlanQuarantineOfSpares(const MasterMachine& machine, std::vector<mlog::Comm
 
 namespace {
 
+// A writer seals each chunk as soon as its replicas are stored. Until then, a move would disturb it.
+constexpr absl::Duration kSealedWithin = absl::Minutes(2);
+constexpr absl::Duration kEvacuationInterval = absl::Seconds(1);
+
 std::map<ChunkHandle, std::vector<ReplicaMap::Special>> UnsealedChunks(const ReplicaMap& replicas,
                                                                        const Shard& shard,
                                                                        const Draft& draft) {
@@ -175,6 +179,31 @@ bool InheritedSpares::Retain(const Shard& shard, const Draft& draft) {
               "kept until 'ballast fsck --purge all'"}});
   }
   return has_data || AwaitsReport(shard.id());
+}
+
+void InheritedSpares::Tick() {
+  const SteadyTime now = leader_.Now();
+  if (now < next_pass_) return;
+  next_pass_ = now + kEvacuationInterval;
+  auto earlier = std::exchange(unsealed_since_, {});
+  blocked_.clear();
+  if (std::ranges::none_of(leader_.fleet.Servers().servers(), &ServerView::draining)) {
+    return moving_.clear();
+  }
+  for (const ShardId id : leader_.catalog().owned_shards()) {
+    const Shard& shard = *leader_.machine().FindShard(id);
+    const auto visit = [&](const Draft& draft) {
+      for (const auto& [handle, replicas] : UnsealedChunks(leader_.fleet.replicas, shard, draft)) {
+        const SteadyTime since = earlier.try_emplace(handle, now).first->second;
+        unsealed_since_.emplace(handle, since);
+        if (now - since >= kSealedWithin && !shard.IsQuarantined(handle.sequence())) {
+          Evacuate(handle, replicas);
+        }
+      }
+    };
+    shard.drafts().ForEach(visit);
+    for (const auto& [number, spare] : shard.drafts().spares()) visit(spare);
+  }
 }
 
 bool InheritedSpares::MayPredateCopy(const Shard& shard, const Draft& draft) {
@@ -247,6 +276,7 @@ void InheritedSpares::Evacuate(ChunkHandle handle,
   };
   Move& move = moving_.try_emplace(handle, unchecked(replicas.size())).first->second;
   EvacuationStep step = PlanEvacuation(view, *leaving, replicas, move.replicas, leader_.rng());
+  if (!step.deletes && !step.copy_to.has_value()) blocked_.insert(leaving->server);
   std::erase_if(step.relies_on,
                 [&](ServerIndex server) { return move.checks.IsIntact(server, handle); });
   for (const ServerIndex server : step.relies_on) commands.Verify(server, handle);

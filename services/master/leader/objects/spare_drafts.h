@@ -85,6 +85,7 @@ class Leader;
 //
 // Guarantees: only Purge makes such a chunk garbage, and a drain moves it. Until then, the shard's
 // drafts that may have been open at the copy do not expire either, since they may have been committed.
+// A drain also moves the unsealed chunks of all other drafts, so that it does not wait for their expiry.
 // Concurrency: on the executor.
 class InheritedSpares {
  public:
@@ -95,6 +96,11 @@ class InheritedSpares {
   bool Retain(const Shard& shard, const Draft& draft);
   // Whether a retained draft has sealed chunks. Their stripes are not converted to fit fewer disks.
   bool RetainsSealedChunks();
+
+  // Takes the next step of moving the chunks that have stayed unsealed during a drain.
+  void Tick();
+  // Whether the server has such a chunk that no other one can take.
+  bool BlocksDrainOf(ServerIndex server) const { return blocked_.contains(server); }
 
   // Expires the due spares under which chunks are reported. Failure: the log's.
   void Purge(absl::AnyInvocable<void(absl::Status)> done);
@@ -121,6 +127,9 @@ class InheritedSpares {
   bool logged_ = false;
   ServerIndex awaited_;  // AwaitsReport tries it first
   std::map<ChunkHandle, Move> moving_;
+  SteadyTime next_pass_;
+  std::map<ChunkHandle, SteadyTime> unsealed_since_;  // as of the last pass
+  std::set<ServerIndex> blocked_;                     // since the last pass began
 };
 
 }  // namespace ballast::master

@@ -163,12 +163,14 @@ v1::DrainState MaintenanceReport::DrainOf(const v1::RegisteredServer& server) {
   drain.set_server_id(server.server_id());
   drain.set_name(server.name());
   const auto& draining = leader_.repair.queue().counts().draining;
-  if (const auto left = draining.find(index); left != draining.end()) {
-    drain.set_chunks_left(left->second.chunks);
-    drain.set_bytes_left(left->second.bytes);
-  }
+  const auto found = draining.find(index);
+  const auto own = found == draining.end() ? RepairQueue::Counts::Left() : found->second;
+  const bool is_dead = leader_.fleet.liveness.state(index) == LivenessState::kDead;
+  // Nothing more is moved from a dead server, or deleted on it.
+  drain.set_bytes_left(own.bytes +
+                       (is_dead ? 0 : own.trimmed_bytes + leader_.garbage.UnrecordedBytes(index)));
   const std::optional<uint64_t> held = leader_.fleet.replicas.WholeCount(index);
-  drain.set_chunks_left(held.value_or(drain.chunks_left()));
+  drain.set_chunks_left(held.value_or(own.chunks));
   if (leader_.fleet.liveness.state(index) == LivenessState::kAlive && held == uint64_t{0}) {
     drain.set_done(true);
     drain.set_bytes_left(0);
@@ -178,7 +180,7 @@ v1::DrainState MaintenanceReport::DrainOf(const v1::RegisteredServer& server) {
   drain.set_progress_pct(leader_.repair.DrainedPct(index));
   drain.set_blocked(WhyNotDrained(index));
   drain.set_eta_ms(-1);
-  if (drain.blocked().empty() && drain.bytes_left() > 0) {
+  if (drain.blocked().empty() && own.bytes > 0) {
     // Drains run side by side, so what was measured is shared by all of them.
     uint64_t all_bytes = 0;
     for (const auto& [other, left] : draining) {
@@ -187,7 +189,7 @@ v1::DrainState MaintenanceReport::DrainOf(const v1::RegisteredServer& server) {
     drain.set_eta_ms(
         EtaMs(all_bytes,
               SecondsAt(leader_.fleet.directory().settings().rebalance_server_mbps(),
-                        static_cast<double>(drain.bytes_left())),
+                        static_cast<double>(own.bytes)),
               leader_.copies.scheduler.history().RateOf(CopyPurpose::kDrain, leader_.Now())));
   }
   return drain;
@@ -218,6 +220,9 @@ std::string MaintenanceReport::WhyNotDrained(ServerIndex server) {
                                          ? "; interrupted writes may be the cause, which 'ballast "
                                            "fsck --purge all' deletes"
                                          : "");
+  }
+  if (leader_.inherited_spares.BlocksDrainOf(server)) {
+    return "no other disk can take the data of interrupted writes";
   }
   const auto& draining = repair.queue().counts().draining;
   const auto left = draining.find(server);

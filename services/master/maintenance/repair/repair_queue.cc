@@ -120,6 +120,9 @@ void RepairQueue::Look(const ChunkWorld& world, const ShardReports& reports, Chu
       left.bytes += chunk.length_bytes;
     } else if (replica.damaged && world.view.at(static_cast<size_t>(replica.position)).draining) {
       ++counting_.draining[replica.server].damaged;
+    } else if (replica.trimmed && replica.position >= 0 &&
+               world.view.at(static_cast<size_t>(replica.position)).draining) {
+      counting_.draining[replica.server].trimmed_bytes += chunk.length_bytes;
     }
   }
   if (!need.has_value()) {

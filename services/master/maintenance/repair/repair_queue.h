@@ -65,7 +65,8 @@ class RepairQueue {
     struct Left {
       uint64_t chunks = 0;
       uint64_t bytes = 0;
-      uint64_t damaged = 0;  // replicas beside these, which nothing is copied from
+      uint64_t damaged = 0;        // replicas beside these, which nothing is copied from
+      uint64_t trimmed_bytes = 0;  // likewise, of those that await their deletion
     };
     std::map<ServerIndex, Left> draining;
     uint64_t bytes_short = 0;  // that copies for kOneLeft to kMoreLeft will write
