@@ -58,6 +58,45 @@ TEST_F(CopyCensusTest, AnUnfinishedWriteCountsUnlessItHasLostAChunk) {
   EXPECT_THAT(Census({ServerIndex(3)}).objects_by_copies(), ElementsAre());
 }
 
+class InterruptedWriteTest : public CopyCensusTest {
+ protected:
+  // One chunk has one of its two replicas, and the other has lost its only one.
+  InterruptedWriteTest() {
+    PutObject(2, kDefault, {{1, 2}});
+    short_write_ = Prepare(NewKey(), 2, kDefault, {{1}});
+    Prepare(NewKey(), 1, kExplicit, {{3}});
+    server(3).Disconnect();
+    LeadAnew();
+    for (const uint32_t index : {1, 2}) server(index).Connect();
+    sim_.RunFor(absl::Minutes(1));
+  }
+
+  mlog::Command short_write_;
+};
+
+TEST_F(InterruptedWriteTest, ItIsInNoFigureOfRedundancyAfterARestart) {
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 0, 1));
+  EXPECT_EQ(Census().objects_below_wanted(), 0u);
+  EXPECT_EQ(leader().report.Repair().chunks_lost(), 0u);
+  EXPECT_EQ(leader().report.Repair().chunks_one_left(), 0u);
+  EXPECT_EQ(leader().report.Repair().bytes_short(), 0u);
+  EXPECT_EQ(leader().locations.health().without_live_replica, 0u);
+  EXPECT_EQ(leader().locations.health().below_wanted, 0u);
+}
+
+TEST_F(InterruptedWriteTest, ItStillKeepsItsOnlyServerFromStopping) {
+  EXPECT_EQ(Census({ServerIndex(1)}).objects_by_zones(0), 1u);
+}
+
+TEST_F(InterruptedWriteTest, ItCountsAgainWhenItsWriterContinues) {
+  mlog::Command renew;
+  renew.mutable_allocate_chunks()->set_draft_id(short_write_.commit().draft_id());
+  ASSERT_THAT(Apply(renew), Succeeded());
+  sim_.RunFor(absl::Seconds(1));
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1, 1));
+  EXPECT_EQ(leader().report.Repair().chunks_one_left(), 1u);
+}
+
 TEST_F(CopyCensusTest, AnUnfinishedWriteThatNeedsADiscountedServerIsInNoZone) {
   Prepare(NewKey(), 2, kDefault, {{1, 2}, {3}});
   EXPECT_THAT(Census({ServerIndex(3)}).objects_by_zones(), ElementsAre(1));
