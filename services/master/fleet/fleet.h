@@ -97,6 +97,7 @@ class Fleet {
  public:
   Fleet(ChunkCatalog& catalog, const ServerDirectory& directory, SteadyTime now);
 
+  const ChunkCatalog& catalog() const { return catalog_; }
   const ServerDirectory& directory() const { return directory_; }
 
   // The directory has changed. Removed servers are forgotten; returns them.

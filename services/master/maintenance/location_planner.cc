@@ -207,7 +207,9 @@ std::vector<LocationChange> LocationPlanner::Step(ReplicaMap& replicas, ChunkCat
     if (noted_.count(handle) == 0 && Examine(replicas, inputs, handle, record, trims, changes)) {
       Note({&handle, 1});
     }
-    Count(replicas, inputs, handle, *catalog.chunks(*shard), trims);
+    if (!catalog.IsOfInterruptedWrite(handle)) {
+      Count(replicas, inputs, handle, *catalog.chunks(*shard), trims);
+    }
     sequence = *at + 1;
     --budget;
   }

@@ -35,6 +35,15 @@ HandleMarks MachineCatalog::marks(ShardId shard) const {
   return {found->allocated_mark(), found->quarantined_below()};
 }
 
+bool MachineCatalog::IsOfInterruptedWrite(ChunkHandle handle) const {
+  const Shard* const shard = machine_.FindShard(handle.shard());
+  const Draft* const draft =
+      shard == nullptr ? nullptr : shard->drafts().OwnerOf(handle.sequence());
+  // A writer renews its draft three times within the expiry.
+  return draft != nullptr && (draft->renewed_ms <= began_ms_ ||
+                              draft->renewed_ms + draft->expiry_ms / 2 < machine_.group_time_ms());
+}
+
 HandleStanding MachineCatalog::StandingOf(ChunkHandle handle) const {
   const Shard* const shard = machine_.FindShard(handle.shard());
   if (shard == nullptr || !shard->owned()) {

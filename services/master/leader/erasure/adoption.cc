@@ -294,7 +294,8 @@ bool ParityAdoption::Awaits(ShardId shard) {
 
 bool ParityAdoption::Holds(const ChunkStatus& chunk) {
   const auto may_recover = [this] {
-    const bool has_lost = leader_.repair.queue().counts().lost > 0;
+    const RepairQueue::Counts& counts = leader_.repair.queue().counts();
+    const bool has_lost = counts.lost + counts.interrupted_lost > 0;
     if (search_.has_value() || !shards_.empty()) return first_round_ || has_lost;
     const uint64_t digest = leader_.garbage.quarantine_digest();
     const bool round_is_near =

@@ -201,6 +201,11 @@ void CopyCensus::CountDraft(const Shard& shard, const Draft& draft, StrengthMete
   Runs chunks;
   draft.ForEachSealedRun([&](const Draft::PositionedRun& part) { chunks.push_back(part.run); });
   for (const Run& run : chunks) MeasureRun(shard, run, wanted, std::nullopt, meter, weakest);
+  // It may yet be committed, so it still keeps its last servers from stopping.
+  if (weakest.copies > 0 && !chunks.empty() &&
+      slice.fleet.catalog().IsOfInterruptedWrite(ChunkHandle(shard.id(), chunks.front().first))) {
+    return;
+  }
   // Every crash leaves empty drafts behind.
   if (draft.sealed_count() > 0 || (outdated && draft.is_upload()))
     AddUnlessLost(shard, chunks, weakest, slice);

@@ -92,7 +92,7 @@ class ChunkTally {
 // Counts the copies of a group's objects for CountCopies, a bounded number of objects per step.
 // Objects that change meanwhile are counted at most once. The sealed chunks of an unfinished write or
 // part count as an object too, since they can be committed at any time, and so does a deleted entry
-// that can be restored. Nothing expendable counts. Concurrency: none.
+// that can be restored. Nothing expendable counts, and no interrupted write. Concurrency: none.
 class CopyCensus {
  public:
   // Replicas on `failed` servers do not count, and their reports are not needed.

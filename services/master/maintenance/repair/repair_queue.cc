@@ -108,8 +108,13 @@ void RepairQueue::Look(const ChunkWorld& world, const ShardReports& reports, Chu
     return;
   }
   ++counting_.chunks;
+  const bool is_interrupted =
+      (assessment.need == ChunkNeed::kLost || assessment.need == ChunkNeed::kCopy) &&
+      world.catalog.IsOfInterruptedWrite(handle);
   if (assessment.need == ChunkNeed::kLost) {
-    ++(chunk.IsExpendable(world.view) ? counting_.expendable_lost : counting_.lost);
+    ++(chunk.IsExpendable(world.view) ? counting_.expendable_lost
+       : is_interrupted               ? counting_.interrupted_lost
+                                      : counting_.lost);
   }
   counting_.displaced_bytes[ClassNumber(chunk.storage_class)] +=
       uint64_t{chunk.length_bytes} * chunk.CountDisplaced(world.view);
@@ -125,7 +130,7 @@ void RepairQueue::Look(const ChunkWorld& world, const ShardReports& reports, Chu
       counting_.draining[replica.server].trimmed_bytes += chunk.length_bytes;
     }
   }
-  if (!need.has_value()) {
+  if (!need.has_value() || is_interrupted) {
     return;
   }
   ++counting_.needs[Index(*need)];

@@ -57,7 +57,8 @@ class RepairQueue {
   struct Counts {
     uint64_t chunks = 0;
     uint64_t lost = 0;
-    uint64_t expendable_lost = 0;  // not in `lost`
+    uint64_t expendable_lost = 0;   // not in `lost`
+    uint64_t interrupted_lost = 0;  // likewise; of interrupted writes
     std::array<uint64_t, kStorageClasses> displaced_bytes{};
     std::array<uint64_t, kNeedClasses> needs{};
     uint64_t unsettled_shards = 0;

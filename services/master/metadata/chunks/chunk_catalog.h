@@ -51,6 +51,9 @@ class ChunkCatalog {
 
   // Requires: nothing; any 64 bits may be asked.
   virtual HandleStanding StandingOf(ChunkHandle handle) const = 0;
+  // Whether the handle belongs to an unfinished write whose writer has probably ended. Such a chunk is
+  // kept and repaired, but it is in no figure of redundancy.
+  virtual bool IsOfInterruptedWrite(ChunkHandle /*handle*/) const { return false; }
 };
 
 }  // namespace ballast::master

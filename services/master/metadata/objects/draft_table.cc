@@ -197,9 +197,10 @@ void DraftTable::Seal(Draft& draft, uint64_t position, uint64_t sequence, const 
   prefix_bytes_ += draft.prefix_bytes();
 }
 
-bool DraftTable::Owns(uint64_t sequence) const {
+const Draft* DraftTable::OwnerOf(uint64_t sequence) const {
   const auto after = owned_.upper_bound(sequence);
-  return after != owned_.begin() && sequence < std::prev(after)->second.end;
+  if (after == owned_.begin() || sequence >= std::prev(after)->second.end) return nullptr;
+  return FindDraftOrSpare(std::prev(after)->second.draft);
 }
 
 std::vector<DraftId> DraftTable::Due(uint64_t now_ms, size_t limit) const {

@@ -165,7 +165,8 @@ class DraftTable {
   }
 
   // True if some draft owns this handle, sealed or not; those of finished parts are in the chunk table.
-  bool Owns(uint64_t sequence) const;
+  bool Owns(uint64_t sequence) const { return OwnerOf(sequence) != nullptr; }
+  const Draft* OwnerOf(uint64_t sequence) const;
 
   // Up to `limit` drafts whose due time has come, earliest first.
   std::vector<DraftId> Due(uint64_t now_ms, size_t limit) const;
