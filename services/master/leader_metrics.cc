@@ -153,9 +153,8 @@ void CollectEvents(Leader& leader, metrics::Samples& samples) {
   uint32_t used_percent = 0;
   for (const auto& backlog : response.backlogs()) {
     // A queue at its limit that drops nothing refuses changes.
-    const bool drops =
-        std::any_of(response.losses().begin(), response.losses().end(),
-                    [&backlog](const auto& loss) { return loss.target() == backlog.target(); });
+    const bool drops = std::ranges::contains(response.losses(), backlog.target(),
+                                             &v1::GetEventBacklogResponse::Loss::target);
     if (backlog.used_percent() >= 100 && !drops) ++full_queues;
     failing_keys += backlog.failing_keys();
     used_percent = std::max(used_percent, backlog.used_percent());

@@ -196,8 +196,7 @@ ChunkStatus Fleet::JudgeRecord(ChunkHandle handle, const ChunkRecord& record) co
   for (ReplicaStatus& replica : chunk.replicas) {
     replica.current = replicas.IsComplete(replica.server, shard);
   }
-  std::sort(chunk.replicas.begin(), chunk.replicas.end(),
-            [](const ReplicaStatus& a, const ReplicaStatus& b) { return a.server < b.server; });
+  std::ranges::sort(chunk.replicas, {}, &ReplicaStatus::server);
   return chunk;
 }
 

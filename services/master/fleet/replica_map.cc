@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -12,7 +13,7 @@
 
 namespace ballast::master {
 
-// What is held where, in records and beside them; the lists' stages are in replica_map_lists.cc.
+// What is held where, in records and beside them.
 
 namespace {
 
@@ -312,12 +313,8 @@ std::optional<ChunkHandle> ReplicaMap::FirstAbove(ShardId shard) {
 }
 
 std::vector<ChunkHandle> ReplicaMap::ChunksAbove() {
-  std::vector<ShardId> shards;
-  for (const auto& [shard, lowest] : above_) {
-    shards.push_back(shard);
-  }
   std::vector<ChunkHandle> chunks;
-  for (const ShardId shard : shards) {
+  for (const ShardId shard : std::ranges::to<std::vector>(std::views::keys(above_))) {
     if (const std::optional<ChunkHandle> first = FirstAbove(shard)) {
       chunks.push_back(*first);
     }

@@ -40,42 +40,14 @@ absl::Status RegistryUnknown() {
 }
 
 mlog::Command TrimCommand(ChunkHandle handle, ServerIndex server, uint32_t keep) {
-  mlog::Command command;
-  command.set_shard(handle.shard().value());
+  mlog::Command command = CommandFor(handle.shard());
   command.mutable_trim()->set_handle(handle.value());
   command.mutable_trim()->set_server_index(server.value());
   command.mutable_trim()->set_keep_replicas(keep);
   return command;
 }
 
-Leader::Leader(const LeaderContext& context, RaftTerm term)
-    : context_(context),
-      term_(term),
-      elected_(Now()),
-      catalog_(context_.machine),
-      rng_(context_.seed + term.value()),
-      fleet(catalog_, context_.directory, Now()),
-      safety(fleet),
-      commands(*this),
-      heartbeats(*this, context_.cluster_id),
-      copies(*this),
-      repair(*this, context_.repair),
-      rebalance(*this),
-      conversions(*this),
-      scrub(*this),
-      adoption(*this),
-      checks(*this),
-      report(*this),
-      fsck(*this),
-      census(*this),
-      default_replicas(*this),
-      space(*this),
-      expiry(context_.executor, context_.machine, context_.proposer, ExpiryLoop::Options()),
-      history(context_.executor, context_.clock, context_.machine, context_.proposer),
-      reservations(context_.machine, term, Now()),
-      sender(*this, context_.image_piece_bytes),
-      receiver(*this, context_.peers),
-      tick_(context_.executor, [this] { Tick(); }) {
+Leader::Leader(const LeaderContext& context, RaftTerm term) : context_(context), term_(term) {
   context_.machine.SetObserver(this);
   expiry.KeepDraftsIf([this](const Shard& shard, const Draft& draft) {
     return !spares.Release(draft.id) && inherited_spares.Retain(shard, draft);
@@ -89,7 +61,6 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
 
 Leader::~Leader() {
   expiry.Stop();
-  history.Stop();
   context_.machine.SetObserver(nullptr);
 }
 
@@ -191,8 +162,7 @@ void Leader::SkipHandles() {
     // One that is further away is no newer chunk of ours: its shard is left as it is.
     const uint64_t reach = catalog_.marks(chunk.shard()).allocated + Shard::kSkippedHandles;
     if (chunk.sequence() <= reach && skips.size() < kSkipsMax) {
-      mlog::Command& skip = skips.emplace_back();
-      skip.set_shard(chunk.shard().value());
+      mlog::Command& skip = skips.emplace_back(CommandFor(chunk.shard()));
       skip.mutable_skip_handles()->set_seen_handle(chunk.value());
     }
   }
@@ -397,22 +367,6 @@ std::vector<v1::ReplicaLocation> Leader::ReadableReplicas(ChunkHandle handle,
     readable.push_back(fleet.LocationOf(*std::get<const v1::RegisteredServer*>(choice)));
   }
   return readable;
-}
-
-PlacementView::Standing Leader::StandingOf(ServerIndex server) const {
-  if (!fleet.directory().known()) {
-    return PlacementView::Standing::kUnheard;
-  }
-  switch (fleet.liveness.state(server)) {
-    case LivenessState::kUnknown:
-      return PlacementView::Standing::kUnheard;
-    case LivenessState::kAlive:
-    case LivenessState::kSuspect:
-      return PlacementView::Standing::kThere;
-    case LivenessState::kDead:
-      break;
-  }
-  return PlacementView::Standing::kGone;
 }
 
 bool Leader::AwaitsFirstHeartbeats() const {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/byte_units.h"
 #include "common/base/rng.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
@@ -40,6 +41,16 @@
 
 namespace ballast::master {
 
+struct MemberOptions {
+  std::string cluster_id;
+  uint64_t seed = 0;  // for the chance in placement; differs per start
+  RepairLimits repair = {};
+  ShardPeers* peers = nullptr;          // null: shards that come from other groups stay there
+  size_t image_piece_bytes = KiB(512);  // of a shard that another group fetches
+  ReadPool read_pool = nullptr;
+  WallReader read_wall = nullptr;  // null: downtime is not counted
+};
+
 // What lasts longer than a term. All of it outlives the leader.
 struct LeaderContext {
   Executor& executor;
@@ -47,13 +58,7 @@ struct LeaderContext {
   MasterMachine& machine;
   Proposer& proposer;
   const ServerDirectory& directory;
-  std::string cluster_id;
-  uint64_t seed = 0;  // for the chance in placement; differs per start
-  RepairLimits repair = {};
-  ShardPeers* peers = nullptr;  // null: shards that come from other groups stay there
-  size_t image_piece_bytes;     // of a shard that another group fetches
-  ReadPool read_pool = nullptr;
-  WallReader read_wall = nullptr;  // null: downtime is not counted
+  const MemberOptions& options;
 };
 
 // Everything that a master does and knows only because it leads: made when its term begins,
@@ -82,7 +87,7 @@ class Leader final : public ChunkObserver {
   SteadyTime Now() const { return context_.clock.SteadyNow(); }
   absl::Time WallNow() const { return context_.clock.WallNow(); }
   Executor& executor() const { return context_.executor; }
-  const ReadPool& read_pool() const { return context_.read_pool; }
+  const ReadPool& read_pool() const { return context_.options.read_pool; }
   MasterMachine& machine() const { return context_.machine; }
   Proposer& proposer() const { return context_.proposer; }
   MachineCatalog& catalog() { return catalog_; }
@@ -110,7 +115,6 @@ class Leader final : public ChunkObserver {
   // Requires: the machine has this chunk.
   v1::Stripe DescribeStripe(ChunkHandle chunk);
   v1::Bundle DescribeBundle(ShardId shard, const Bundle& bundle);
-  PlacementView::Standing StandingOf(ServerIndex server) const;
   bool AwaitsFirstHeartbeats() const;
   void ReportBadReplica(ChunkHandle handle, absl::string_view server_id);
 
@@ -128,42 +132,42 @@ class Leader final : public ChunkObserver {
  private:
   const LeaderContext context_;
   const RaftTerm term_;
-  const SteadyTime elected_;
-  MachineCatalog catalog_;
-  Rng rng_;
+  const SteadyTime elected_ = Now();
+  MachineCatalog catalog_{context_.machine};
+  Rng rng_{context_.options.seed + term_.value()};
 
  public:
   // The parts, each with a contract of its own.
   ClockLoop wall_clock{context_.executor, context_.clock, context_.machine, context_.proposer,
-                       context_.read_wall};
-  Fleet fleet;
-  WriteSafety safety;
+                       context_.options.read_wall};
+  Fleet fleet{catalog_, context_.directory, Now()};
+  WriteSafety safety{fleet};
   GarbagePlanner garbage;
   LocationPlanner locations;
-  CommandSender commands;
-  HeartbeatHandler heartbeats;
-  CopyDriver copies;
-  RepairLoop repair;
-  RebalanceLoop rebalance;
-  ConversionLoop conversions;
+  CommandSender commands{*this};
+  HeartbeatHandler heartbeats{*this, context_.options.cluster_id};
+  CopyDriver copies{*this};
+  RepairLoop repair{*this, context_.options.repair};
+  RebalanceLoop rebalance{*this};
+  ConversionLoop conversions{*this};
   BundleLoop bundles{*this};
-  StripeScrub scrub;
-  StripeAdoption adoption;
+  StripeScrub scrub{*this};
+  StripeAdoption adoption{*this};
   ParityAdoption parity_adoption{*this};
-  DeepCheck checks;
-  MaintenanceReport report;
-  Fsck fsck;
-  CensusQueue census;
-  DefaultReplicasLoop default_replicas;
+  DeepCheck checks{*this};
+  MaintenanceReport report{*this};
+  Fsck fsck{*this};
+  CensusQueue census{*this};
+  DefaultReplicasLoop default_replicas{*this};
   ExpendableLoop expendable{*this};
-  SpaceReclaimer space;
+  SpaceReclaimer space{*this};
   HeadroomKeeper headroom{*this};
-  ExpiryLoop expiry;
-  HistoryLoop history;
+  ExpiryLoop expiry{context_.executor, context_.machine, context_.proposer, ExpiryLoop::Options()};
+  HistoryLoop history{context_.executor, context_.clock, context_.machine, context_.proposer};
   MigrationLoop migrations{context_.machine, context_.proposer};
-  TargetReservations reservations;
-  ShardSender sender;
-  ShardReceiver receiver;
+  TargetReservations reservations{context_.machine, term_, Now()};
+  ShardSender sender{*this, context_.options.image_piece_bytes};
+  ShardReceiver receiver{*this, context_.options.peers};
   ChangeFeed change_feed;
   SpareDrafts spares{context_.machine, context_.proposer, fleet};
   InheritedSpares inherited_spares{*this};
@@ -192,7 +196,7 @@ class Leader final : public ChunkObserver {
   std::set<Complaint> complaints_;  // of readers, since the last tick
   bool skipping_ = false;           // SkipHandles are on their way
   size_t proposed_ = 0;             // corrections of locations that are not answered
-  LaterRun tick_;
+  LaterRun tick_{context_.executor, [this] { Tick(); }};
   LaterRun more_garbage_{context_.executor, [this] { DeleteGarbage(); }};
   Lifetime life_;
 };

@@ -48,10 +48,7 @@ void Member::OnRole(const ReplicatedLog::State& state, const std::string& leader
   }
   if (leads && leader_ == nullptr) {
     leader_ = std::make_unique<Leader>(
-        LeaderContext{executor_, clock_, machine_, proposer_, directory_, options_.cluster_id,
-                      options_.seed, options_.repair, options_.peers, options_.image_piece_bytes,
-                      options_.read_pool, options_.read_wall},
-        state.term);
+        LeaderContext{executor_, clock_, machine_, proposer_, directory_, options_}, state.term);
     ProposeConfiguration();
   }
 }
@@ -175,8 +172,7 @@ const ProtectionPolicy& Member::policy() const {
 
 absl::StatusOr<v1::Stripe> Member::FindStripe(ChunkHandle chunk, bool for_view) {
   if (leader_ == nullptr) return NotLeading();
-  const Shard* const shard = machine_.FindShard(chunk.shard());
-  if (shard == nullptr || !shard->serving()) return machine_.Serving(chunk.shard()).status();
+  ASSIGN_OR_RETURN(const Shard* const shard, machine_.Serving(chunk.shard()));
   return DescribeForAssembler(shard->chunks(), chunk, for_view, *this);
 }
 
@@ -207,7 +203,10 @@ bool Member::DeleteIfLost(const ObjectRecord& object) const {
 }
 
 PlacementView::Standing Member::StandingOf(ServerIndex server) const {
-  return leader_ == nullptr ? Standing::kUnheard : leader_->StandingOf(server);
+  if (leader_ == nullptr || !directory_.known()) return Standing::kUnheard;
+  const LivenessState state = leader_->fleet.liveness.state(server);
+  if (state == LivenessState::kUnknown) return Standing::kUnheard;
+  return state == LivenessState::kDead ? Standing::kGone : Standing::kThere;
 }
 
 void Member::ReportBadReplica(ChunkHandle handle, absl::string_view server_id) {

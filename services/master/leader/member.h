@@ -22,16 +22,6 @@
 
 namespace ballast::master {
 
-struct MemberOptions {
-  std::string cluster_id;
-  uint64_t seed = 0;  // for chance; differs per start
-  RepairLimits repair = {};
-  ShardPeers* peers = nullptr;  // see LeaderContext
-  size_t image_piece_bytes = KiB(512);
-  ReadPool read_pool = nullptr;
-  WallReader read_wall = nullptr;  // null: downtime is not counted
-};
-
 // A member of a group of masters, without its network, disk and log: what lasts longer than a term,
 // and the Leader while this node leads. Everything that puts a master to work (Server, simulation,
 // tests) is built around it.

@@ -235,10 +235,9 @@ void ProposeAll(Proposer& proposer, std::vector<mlog::Command> commands,
     done({});
     return;
   }
-  auto gathering = std::make_shared<Gathering>();
-  gathering->results.resize(commands.size(), absl::UnknownError("no response yet"));
-  gathering->missing = commands.size();
-  gathering->done = std::move(done);
+  auto gathering = std::make_shared<Gathering>(
+      ProposedResults(commands.size(), absl::UnknownError("no response yet")), commands.size(),
+      std::move(done));
   for (size_t i = 0; i < commands.size(); ++i) {
     proposer.Propose(std::move(commands[i]), [gathering, i](absl::StatusOr<mlog::Result> result) {
       gathering->results[i] = std::move(result);

@@ -76,17 +76,11 @@ absl::StatusOr<ShardSender::Fetch*> ShardSender::Find(ShardId shard, uint64_t fe
   return &it->second;
 }
 
-absl::StatusOr<v1::FetchShardResponse> ShardSender::FetchShard(
-    const v1::FetchShardRequest& request) {
-  v1::FetchShardRequest copy = request;
-  return TakePiece(copy, nullptr);
-}
-
 void ShardSender::FetchShard(
     v1::FetchShardRequest request,
     absl::AnyInvocable<void(absl::StatusOr<v1::FetchShardResponse>)> done) {
   store::BlockingRead pending;
-  absl::StatusOr<v1::FetchShardResponse> piece = TakePiece(request, &pending);
+  absl::StatusOr<v1::FetchShardResponse> piece = TakePiece(request, pending);
   if (!pending) return done(std::move(piece));
   RunBlockingRead(leader_.read_pool(), leader_.executor(), std::move(pending),
                   life_.Guard([this, request, done = std::move(done)]() mutable {
@@ -95,7 +89,7 @@ void ShardSender::FetchShard(
 }
 
 absl::StatusOr<v1::FetchShardResponse> ShardSender::TakePiece(v1::FetchShardRequest& request,
-                                                              store::BlockingRead* pending) {
+                                                              store::BlockingRead& pending) {
   const ShardId id(request.shard());
   if (HasNothing(id, ConfigVersion(request.config_version()))) {
     v1::FetchShardResponse response;
@@ -120,7 +114,7 @@ absl::StatusOr<v1::FetchShardResponse> ShardSender::TakePiece(v1::FetchShardRequ
   ASSIGN_OR_RETURN(Fetch* const fetch, Find(id, request.fetch()));
   if (request.offset_bytes() == fetch->sent_bytes) {
     RETURN_IF_ERROR(SendNext(*fetch, pending));
-    if (pending != nullptr && *pending) return v1::FetchShardResponse();
+    if (pending) return v1::FetchShardResponse();
   }
   if (request.offset_bytes() != fetch->sent_bytes - fetch->piece.size()) {
     return MakeError(v1::REASON_FETCH_ENDED, "this is not the next piece of the image");
@@ -133,12 +127,10 @@ absl::StatusOr<v1::FetchShardResponse> ShardSender::TakePiece(v1::FetchShardRequ
   return response;
 }
 
-absl::Status ShardSender::SendNext(Fetch& fetch, store::BlockingRead* pending) const {
+absl::Status ShardSender::SendNext(Fetch& fetch, store::BlockingRead& pending) const {
   while (fetch.image != nullptr && fetch.ahead.size() <= piece_bytes_) {
-    if (pending != nullptr) {
-      *pending = fetch.image->Prepare(piece_bytes_);
-      if (*pending) return absl::OkStatus();
-    }
+    pending = fetch.image->Prepare(piece_bytes_);
+    if (pending) return absl::OkStatus();
     ASSIGN_OR_RETURN(const std::string read, fetch.image->TryNext(piece_bytes_));
     fetch.ahead += read;
     if (read.empty()) {
@@ -189,8 +181,7 @@ void ShardSender::FetchCommands(
     done(TakeCommands(request));
     return;
   }
-  mlog::Command command;
-  command.set_shard(id.value());
+  mlog::Command command = CommandFor(id);
   command.mutable_freeze_shard()->set_version(request.config_version());
   leader_.proposer().Propose(
       std::move(command), life_.Guard([this, request, done = std::move(done)](
@@ -248,8 +239,7 @@ void ShardSender::ReleaseShard(
     done(on_its_way);
     return;
   }
-  mlog::Command command;
-  command.set_shard(id.value());
+  mlog::Command command = CommandFor(id);
   command.mutable_release_shard()->set_version(request.config_version());
   leader_.proposer().Propose(std::move(command),
                              life_.Guard([this, id, done = std::move(done)](
@@ -616,8 +606,7 @@ void ShardReceiver::Finish() {
           return;
         }
         for (const auto& [shard, version] : finished) {
-          mlog::Command command;
-          command.set_shard(shard.value());
+          mlog::Command command = CommandFor(shard);
           command.mutable_finish_shard()->set_version(version.value());
           // Lost: derived again from the shard's state.
           leader_.proposer().Propose(std::move(command),

@@ -59,8 +59,6 @@ class ShardSender {
 
   void FetchShard(v1::FetchShardRequest request,
                   absl::AnyInvocable<void(absl::StatusOr<v1::FetchShardResponse>)> done);
-  // The same, but it reads the database on this thread.
-  absl::StatusOr<v1::FetchShardResponse> FetchShard(const v1::FetchShardRequest& request);
   void FetchCommands(const v1::FetchCommandsRequest& request,
                      absl::AnyInvocable<void(absl::StatusOr<v1::FetchCommandsResponse>)> done);
   void ReleaseShard(const v1::ReleaseShardRequest& request,
@@ -90,11 +88,11 @@ class ShardSender {
     size_t digested = 0;  // so many commands
     SteadyTime used;
   };
-  // With `pending`, these set that instead of waiting for a disk: run it, and repeat the call. For that,
+  // These set `pending` instead of waiting for a disk: run it, and repeat the call. For that,
   // `request` gets the id of a fetch that it begins.
   absl::StatusOr<v1::FetchShardResponse> TakePiece(v1::FetchShardRequest& request,
-                                                   store::BlockingRead* pending);
-  absl::Status SendNext(Fetch& fetch, store::BlockingRead* pending) const;
+                                                   store::BlockingRead& pending);
+  absl::Status SendNext(Fetch& fetch, store::BlockingRead& pending) const;
 
   // OK if the shard is on its way from here by that configuration.
   absl::Status Check(ShardId shard, ConfigVersion version) const;

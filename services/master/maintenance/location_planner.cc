@@ -219,8 +219,7 @@ std::vector<LocationChange> LocationPlanner::Step(ReplicaMap& replicas, ChunkCat
   } else {
     next_ = ChunkHandle(*shard, sequence);
   }
-  std::sort(changes.begin(), changes.end(),
-            [](const LocationChange& a, const LocationChange& b) { return a.handle < b.handle; });
+  std::ranges::sort(changes, {}, &LocationChange::handle);
   // A noted chunk may have been met by the walk as well.
   changes.erase(std::unique(changes.begin(), changes.end(),
                             [](const LocationChange& a, const LocationChange& b) {

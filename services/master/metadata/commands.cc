@@ -21,8 +21,7 @@ namespace {
 // A command with shard and request identity. `operation` is the request without its identity.
 mlog::Command Begin(ShardId shard, const v1::RequestId& id, mlog::Command::OpCase kind,
                     const google::protobuf::MessageLite& operation) {
-  mlog::Command command;
-  command.set_shard(shard.value());
+  mlog::Command command = CommandFor(shard);
   mlog::Request& request = *command.mutable_request();
   request.set_session_id(id.session_id());
   request.set_sequence(id.sequence());
@@ -130,8 +129,7 @@ absl::StatusOr<MetadataList> MergedMetadata(
     MetadataList own, const google::protobuf::RepeatedPtrField<mlog::Metadata>& later) {
   ASSIGN_OR_RETURN(const MetadataList entries, CheckedMetadata(later));
   for (const auto& entry : entries) {
-    const auto same = std::find_if(own.begin(), own.end(),
-                                   [&entry](const auto& o) { return o.first == entry.first; });
+    const auto same = std::ranges::find(own, entry.first, &MetadataList::value_type::first);
     if (same != own.end()) {
       same->second = entry.second;
     } else {
@@ -382,10 +380,8 @@ mlog::Command ToCommand(const v1::BatchRequest::Operation& operation, uint32_t s
     case Operation::OP_NOT_SET:
       break;
   }
-  mlog::Command read;
-  read.set_shard(operation.has_stat_object() ? of_key(operation.stat_object()).value()
-                                             : of_key(operation.get_object()).value());
-  return read;
+  return CommandFor(operation.has_stat_object() ? of_key(operation.stat_object())
+                                                : of_key(operation.get_object()));
 }
 
 }  // namespace ballast::master

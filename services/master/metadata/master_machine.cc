@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <ranges>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -20,8 +21,6 @@
 #include "services/master/metadata/objects/version_commands.h"
 
 namespace ballast::master {
-
-// Applying entries. Images: master_machine_image.cc; reads: master_machine_reads.cc.
 
 MasterMachine::MasterMachine(GroupId group, uint32_t shard_count, store::StoreOpener opener)
     : group_(group), shard_count_(shard_count), opener_(std::move(opener)) {
@@ -165,8 +164,7 @@ mlog::Command::ApplyConfiguration MasterMachine::MakeConfiguration(
 }
 
 bool MasterMachine::WasAccepted(Place place) const {
-  const auto it = std::lower_bound(accepted_.begin(), accepted_.end(), place,
-                                   [](const Accepted& a, Place p) { return a.place < p; });
+  const auto it = std::ranges::lower_bound(accepted_, place, {}, &Accepted::place);
   const bool found = it != accepted_.end() && it->place == place;
   CHECK(found || it != accepted_.begin() || accepted_.size() < kAcceptedConfigurationsMax)
       << " replay begins " << kAcceptedConfigurationsMax << " configurations before its image";
@@ -184,8 +182,7 @@ mlog::Result MasterMachine::ApplyConfiguration(const mlog::Command::ApplyConfigu
     result = CheckConfiguration(op);
     if (result.code() == 0) {
       config_version_ = ConfigVersion(op.version());
-      owners_.clear();
-      for (uint32_t owner : op.shard_owner()) owners_.push_back(GroupId(owner));
+      owners_ = std::vector<GroupId>(op.shard_owner().begin(), op.shard_owner().end());
       accepted_.push_back({config_version_, place});
       if (accepted_.size() > kAcceptedConfigurationsMax) accepted_.erase(accepted_.begin());
     }
@@ -239,8 +236,7 @@ void MasterMachine::SetObserver(ChunkObserver* observer) {
 }
 
 void MasterMachine::Reset() {
-  std::vector<ShardId> dropped;
-  for (const auto& [id, slot] : shards_) dropped.push_back(id);
+  const auto dropped = std::ranges::to<std::vector>(std::views::keys(shards_));
   shards_.clear();
   database_.reset();
   salvage_status_ = absl::OkStatus();
@@ -409,8 +405,7 @@ absl::Status MasterMachine::RestoreGroupImage(absl::string_view image) {
   }
   group_floor_ = {RaftIndex(header.applied_index()), header.group_time_ms()};
   config_version_ = ConfigVersion(header.config_version());
-  owners_.clear();
-  for (uint32_t owner : header.shard_owner()) owners_.push_back(GroupId(owner));
+  owners_ = std::vector<GroupId>(header.shard_owner().begin(), header.shard_owner().end());
   accepted_ = std::move(accepted);
   lost_servers_.clear();
   for (uint32_t server : header.lost_servers()) lost_servers_.emplace(server);
@@ -461,21 +456,6 @@ bool MasterMachine::HasChunk(ChunkHandle handle) const {
 ChunkTable* MasterMachine::LiveChunks(ShardId id) {
   const auto it = shards_.find(id);
   return it == shards_.end() ? nullptr : &it->second->shard.mutable_chunks();
-}
-
-bool MasterMachine::IsReferenced(ChunkHandle handle) const {
-  const Shard* shard = FindShard(handle.shard());
-  return shard != nullptr && shard->serving() && shard->IsReferenced(handle.sequence());
-}
-
-bool MasterMachine::IsAllocated(ChunkHandle handle) const {
-  const Shard* shard = FindShard(handle.shard());
-  return shard != nullptr && shard->serving() && shard->IsAllocated(handle.sequence());
-}
-
-bool MasterMachine::IsProvableGarbage(ChunkHandle handle) const {
-  const Shard* shard = FindShard(handle.shard());
-  return shard != nullptr && shard->serving() && shard->IsProvableGarbage(handle.sequence());
 }
 
 absl::StatusOr<const ObjectRecord*> MasterMachine::FindObject(absl::string_view key) const {
@@ -533,12 +513,8 @@ std::vector<MasterMachine::ChunkView> MasterMachine::ViewChunks(const Shard& sha
 absl::StatusOr<std::vector<MasterMachine::ChunkView>> MasterMachine::FindChunks(
     absl::string_view key, Generation generation, ChunkPlace first, uint64_t count) const {
   ASSIGN_OR_RETURN(const Shard* shard, Serving(ShardOf(key)));
-  const ObjectRecord* object = shard->objects().Find(key);
-  if (object != nullptr && object->generation() == generation) {
+  if (const ObjectRecord* object = shard->FindGeneration(key, generation)) {
     return ViewChunks(*shard, object->chunks(), first, count);
-  }
-  if (const ObjectRecord* version = shard->versions().Find(key, generation)) {
-    return ViewChunks(*shard, version->chunks(), first, count);
   }
   const DoomedEntry* doomed = shard->doomed().Find(key, generation);
   if (doomed != nullptr && !doomed->removing) {
@@ -557,24 +533,20 @@ ListPage MasterMachine::List(const ListQuery& query) const {
 
 std::vector<const ObjectTable*> MasterMachine::ServedObjects() const {
   std::vector<const ObjectTable*> tables;
-  for (const auto& [id, slot] : shards_) {
-    if (slot->shard.serving()) tables.push_back(&slot->shard.objects());
-  }
+  ForEachServedShard([&](const Shard& shard) { tables.push_back(&shard.objects()); });
   return tables;
 }
 
 MasterMachine::Counts MasterMachine::Count() const {
   Counts counts;
-  for (const auto& [id, slot] : shards_) {
-    const Shard& shard = slot->shard;
-    if (!shard.serving()) continue;
+  ForEachServedShard([&](const Shard& shard) {
     ++counts.shards;
     counts.objects += shard.objects().size();
     counts.chunks += shard.chunks().chunk_count();
     counts.drafts += shard.drafts().size();
     counts.doomed += shard.doomed().handle_count();
     counts.sessions += shard.sessions().size();
-  }
+  });
   return counts;
 }
 

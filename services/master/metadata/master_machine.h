@@ -137,6 +137,13 @@ class MasterMachine : public StateMachine {
   void ForEachShard(Fn&& fn) const {
     for (const auto& [id, slot] : shards_) fn(static_cast<const Shard&>(slot->shard));
   }
+  // The same for those that are served here.
+  template <typename Fn>
+  void ForEachServedShard(Fn&& fn) const {
+    for (const auto& [id, slot] : shards_) {
+      if (slot->shard.serving()) fn(std::as_const(slot->shard));
+    }
+  }
   ShardId ShardOf(absl::string_view key) const;
   // The shard if it is served here; otherwise FAILED_PRECONDITION / WRONG_GROUP.
   absl::StatusOr<const Shard*> Serving(ShardId id) const;
@@ -146,11 +153,6 @@ class MasterMachine : public StateMachine {
   bool HasChunk(ChunkHandle handle) const;
   // The chunk table of a shard for walking over live views; null if there is no such shard.
   ChunkTable* LiveChunks(ShardId id);
-
-  // Garbage rules; false for shards that are not served here.
-  bool IsReferenced(ChunkHandle handle) const;
-  bool IsAllocated(ChunkHandle handle) const;
-  bool IsProvableGarbage(ChunkHandle handle) const;
 
   // --- objects ---
   // WRONG_GROUP, or NOT_FOUND / OBJECT_NOT_FOUND. The record lives until the next Apply.

@@ -42,6 +42,13 @@ absl::Status CheckIdentity(const v1::RequestId& id, ShardId shard) {
   return absl::OkStatus();
 }
 
+// For a request about one key.
+template <typename Request>
+absl::Status CheckKeyAndIdentity(const Request& request, uint32_t shard_count) {
+  RETURN_IF_ERROR(ValidateKey(request.key()));
+  return CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count));
+}
+
 absl::Status CheckMetadata(const google::protobuf::RepeatedPtrField<v1::UserMetadata>& metadata) {
   size_t bytes = 0;
   std::set<absl::string_view> names;
@@ -96,6 +103,12 @@ absl::Status CheckWithinBucket(absl::string_view prefix, absl::string_view start
 
 absl::Status CheckDraft(uint64_t draft_id) {
   return draft_id == 0 ? InvalidArgument("draft_id is missing") : absl::OkStatus();
+}
+
+template <typename Request>
+absl::Status CheckDraftAndIdentity(const Request& request) {
+  RETURN_IF_ERROR(CheckDraft(request.draft_id()));
+  return CheckIdentity(request.request(), ShardOfId(request.draft_id()));
 }
 
 absl::Status CheckFragments(const v1::SealedChunk& chunk) {
@@ -306,8 +319,7 @@ absl::Status Check(const v1::GetUsageRequest& request) {
 absl::Status Check(const v1::PutInlineRequest& request, uint32_t shard_count,
                    const v1::Settings& settings) {
   RETURN_IF_ERROR(CheckLock(request.new_version().lock()));
-  RETURN_IF_ERROR(ValidateKey(request.key()));
-  RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count)));
+  RETURN_IF_ERROR(CheckKeyAndIdentity(request, shard_count));
   RETURN_IF_ERROR(CheckMetadata(request.metadata()));
   const size_t bytes_max = InlineLimitOf(request.key(), settings.inline_bytes());
   if (request.value().size() > bytes_max) {
@@ -328,13 +340,11 @@ absl::Status Check(const v1::DeleteObjectRequest& request, uint32_t shard_count)
   if (request.expiry().newer_noncurrent_min() > kNewerNoncurrentMax) {
     return InvalidArgument("expiry.newer_noncurrent_min is over 100");
   }
-  RETURN_IF_ERROR(ValidateKey(request.key()));
-  return CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count));
+  return CheckKeyAndIdentity(request, shard_count);
 }
 
 absl::Status Check(const v1::BeginWriteRequest& request, uint32_t shard_count) {
-  RETURN_IF_ERROR(ValidateKey(request.key()));
-  RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count)));
+  RETURN_IF_ERROR(CheckKeyAndIdentity(request, shard_count));
   if (request.wanted_replicas() > kReplicasMax) return InvalidArgument("wanted_replicas is over 5");
   const uint32_t placed = request.no_placement() ? 0 : request.chunk_count();
   if (request.chunk_count() > kAllocateChunksMax) return InvalidArgument("chunk_count is over 256");
@@ -343,8 +353,7 @@ absl::Status Check(const v1::BeginWriteRequest& request, uint32_t shard_count) {
 }
 
 absl::Status Check(const v1::AllocateChunksRequest& request) {
-  RETURN_IF_ERROR(CheckDraft(request.draft_id()));
-  RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfId(request.draft_id())));
+  RETURN_IF_ERROR(CheckDraftAndIdentity(request));
   if (request.remembered_server_ids_size() > request.avoid_server_ids_size()) {
     return InvalidArgument("remembered_server_ids must be among avoid_server_ids");
   }
@@ -353,8 +362,7 @@ absl::Status Check(const v1::AllocateChunksRequest& request) {
 }
 
 absl::Status Check(const v1::SealChunksRequest& request) {
-  RETURN_IF_ERROR(CheckDraft(request.draft_id()));
-  RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfId(request.draft_id())));
+  RETURN_IF_ERROR(CheckDraftAndIdentity(request));
   if (request.has_binding()) RETURN_IF_ERROR(ValidateKey(request.binding().key()));
   if (request.binding().wanted_replicas() > kReplicasMax) {
     return InvalidArgument("binding.wanted_replicas is over 5");
@@ -389,22 +397,17 @@ absl::Status Check(const v1::CommitObjectRequest& request, uint32_t shard_count)
   return CheckMetadata(request.metadata());
 }
 
-absl::Status Check(const v1::AbortWriteRequest& request) {
-  RETURN_IF_ERROR(CheckDraft(request.draft_id()));
-  return CheckIdentity(request.request(), ShardOfId(request.draft_id()));
-}
+absl::Status Check(const v1::AbortWriteRequest& request) { return CheckDraftAndIdentity(request); }
 
 absl::Status Check(const v1::BeginUploadRequest& request, uint32_t shard_count) {
-  RETURN_IF_ERROR(ValidateKey(request.key()));
-  RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count)));
+  RETURN_IF_ERROR(CheckKeyAndIdentity(request, shard_count));
   if (request.wanted_replicas() > kReplicasMax) return InvalidArgument("wanted_replicas is over 5");
   if (request.keep_ms() > kUploadKeepMsMax) return InvalidArgument("keep_ms is over 30 days");
   return CheckMetadata(request.metadata());
 }
 
 absl::Status Check(const v1::FinishPartRequest& request) {
-  RETURN_IF_ERROR(CheckDraft(request.draft_id()));
-  RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfId(request.draft_id())));
+  RETURN_IF_ERROR(CheckDraftAndIdentity(request));
   return CheckMetadata(request.metadata());
 }
 
@@ -421,8 +424,7 @@ absl::Status Check(const v1::ListUploadsRequest& request) {
 }
 
 absl::Status Check(const v1::UpdateMetadataRequest& request, uint32_t shard_count) {
-  RETURN_IF_ERROR(ValidateKey(request.key()));
-  RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count)));
+  RETURN_IF_ERROR(CheckKeyAndIdentity(request, shard_count));
   if (request.remove_prefixes_size() > kRemovePrefixesMax) {
     return InvalidArgument("remove_prefixes has more than 64 entries");
   }
@@ -440,8 +442,7 @@ absl::Status Check(const v1::RaiseWriteEpochRequest& request) {
 }
 
 absl::Status Check(const v1::SetReplicationRequest& request, uint32_t shard_count) {
-  RETURN_IF_ERROR(ValidateKey(request.key()));
-  RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count)));
+  RETURN_IF_ERROR(CheckKeyAndIdentity(request, shard_count));
   if (request.follow_default()) {
     return request.wanted_replicas() == 0
                ? absl::OkStatus()

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
+
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "common/types/error.h"
+#include "common/types/ids.h"
 #include "protos/internal/master_log.pb.h"
 
 namespace ballast::master {
@@ -11,6 +14,13 @@ namespace ballast::master {
 // Outcomes of durable commands: mlog::Result is what a replica computes, stores and returns.
 
 namespace mlog = v1::master_log;
+
+// A command for this shard, without an operation yet.
+inline mlog::Command CommandFor(ShardId shard) {
+  mlog::Command command;
+  command.set_shard(shard.value());
+  return command;
+}
 
 // A refusal: the reason's own code, and a text of bounded length (texts are kept in sessions).
 mlog::Result Refusal(v1::Reason reason, absl::string_view text);
@@ -20,6 +30,15 @@ mlog::Result Refusal(const absl::Status& status);
 
 // The status a caller sees, with the configuration number as hint for WRONG_GROUP.
 absl::Status ToStatus(const mlog::Result& result);
+
+// For one of several outcomes in a response.
+template <typename Outcome>
+void SetStatus(const absl::Status& status, Outcome& outcome) {
+  outcome.set_code(static_cast<uint32_t>(status.code()));
+  if (status.ok()) return;
+  outcome.set_text(std::string(status.message()));
+  if (const auto detail = DetailOf(status)) *outcome.mutable_error() = *detail;
+}
 
 // Whether a command adds to the state without a bound that is there already: new values, new writes,
 // more chunks, shards of other groups. These are refused while the metadata's disk is full. Everything else goes on:

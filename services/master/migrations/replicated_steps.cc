@@ -11,11 +11,9 @@ constexpr size_t kStepCommandsMax = 8;
 
 std::vector<mlog::Command> PlanStoredEvents(const MasterMachine& machine) {
   std::vector<mlog::Command> commands;
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving() || shard.events().queues().empty()) return;
-    if (commands.size() == kStepCommandsMax) return;
-    commands.emplace_back().set_shard(shard.id().value());
-    commands.back().mutable_maintain_events();
+  machine.ForEachServedShard([&](const Shard& shard) {
+    if (shard.events().queues().empty() || commands.size() == kStepCommandsMax) return;
+    commands.emplace_back(CommandFor(shard.id())).mutable_maintain_events();
   });
   return commands;
 }

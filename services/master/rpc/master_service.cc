@@ -58,11 +58,9 @@ v1::Settings MasterService::settings() const {
 
 CommandContext MasterService::ContextNow() const {
   const v1::Settings settings = this->settings();
-  CommandContext context;
-  context.wall_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow()));
-  context.grace_ms = settings.grace_ms();
-  context.draft_expiry_ms = settings.draft_expiry_ms();
-  return context;
+  return {.wall_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow())),
+          .grace_ms = settings.grace_ms(),
+          .draft_expiry_ms = settings.draft_expiry_ms()};
 }
 
 absl::Status MasterService::CheckLeading() const {
@@ -138,8 +136,7 @@ Reactor* MasterService::OpenSessions(Context* context, const v1::OpenSessionsReq
         answer.Finish(serving.status());
         return;
       }
-      commands.emplace_back().set_shard(shard);
-      commands.back().mutable_open_session();
+      commands.emplace_back(CommandFor(ShardId(shard))).mutable_open_session();
     }
     ProposeAll(
         proposer_, std::move(commands),
@@ -161,8 +158,7 @@ Reactor* MasterService::CloseSessions(Context* context, const v1::CloseSessionsR
     std::vector<mlog::Command> commands;
     for (uint64_t id : request->session_ids()) {
       if (!machine_.Serving(ShardOfId(id)).ok()) continue;
-      commands.emplace_back().set_shard(ShardOfId(id).value());
-      commands.back().mutable_close_session()->set_session_id(id);
+      commands.emplace_back(CommandFor(ShardOfId(id))).mutable_close_session()->set_session_id(id);
     }
     ProposeAll(proposer_, std::move(commands),
                [this, answer = std::move(answer)](const ProposedResults& results) mutable {
@@ -216,8 +212,8 @@ Reactor* MasterService::Batch(Context* context, const v1::BatchRequest* request,
 
 Reactor* MasterService::StatObject(Context* context, const v1::StatObjectRequest* request,
                                    v1::StatObjectResponse* response) {
-  absl::Status checked = Check(*request);
-  checked.Update(CheckMayRead(*context, request->key()));
+  const absl::Status checked =
+      FirstError({Check(*request), CheckMayRead(*context, request->key())});
   return ReadKeyAsLeader(
       context, checked, [this, request](auto& plan) { PlanReadPrefetch(machine_, *request, plan); },
       [this, request, response] {
@@ -228,8 +224,8 @@ Reactor* MasterService::StatObject(Context* context, const v1::StatObjectRequest
 
 Reactor* MasterService::GetObject(Context* context, const v1::GetObjectRequest* request,
                                   v1::GetObjectResponse* response) {
-  absl::Status checked = Check(*request);
-  checked.Update(CheckMayRead(*context, request->key()));
+  const absl::Status checked =
+      FirstError({Check(*request), CheckMayRead(*context, request->key())});
   return ReadKeyAsLeader(
       context, checked, [this, request](auto& plan) { PlanReadPrefetch(machine_, *request, plan); },
       [this, request, response] {
@@ -241,8 +237,8 @@ Reactor* MasterService::GetObject(Context* context, const v1::GetObjectRequest* 
 
 Reactor* MasterService::GetChunks(Context* context, const v1::GetChunksRequest* request,
                                   v1::GetChunksResponse* response) {
-  absl::Status checked = Check(*request);
-  checked.Update(CheckMayRead(*context, request->key()));
+  const absl::Status checked =
+      FirstError({Check(*request), CheckMayRead(*context, request->key())});
   return ReadKeyAsLeader(
       context, checked,
       [this, request](auto& plan) { machine_.PlanPrefetch(request->key(), 0, plan); },
@@ -251,8 +247,8 @@ Reactor* MasterService::GetChunks(Context* context, const v1::GetChunksRequest* 
 
 Reactor* MasterService::ListObjects(Context* context, const v1::ListObjectsRequest* request,
                                     v1::ListObjectsResponse* response) {
-  absl::Status checked = Check(*request);
-  checked.Update(CheckMayRead(*context, request->prefix()));
+  const absl::Status checked =
+      FirstError({Check(*request), CheckMayRead(*context, request->prefix())});
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
   return AsLeader(context, checked, [this, request, response, hidden](UnaryAnswer answer) {
     CountLoad(ListingWeight(request->prefix()));
@@ -274,7 +270,6 @@ Reactor* MasterService::ReportBadReplica(Context* context,
                                          v1::ReportBadReplicaResponse*) {
   return AskLeader(context, absl::OkStatus(), [this, request] {
     view_.ReportBadReplica(ChunkHandle(request->handle()), request->server_id());
-    return absl::OkStatus();
   });
 }
 
@@ -286,7 +281,6 @@ Reactor* MasterService::ListServers(Context* context, const v1::ListServersReque
         *response->add_servers() = std::move(server);
       }
     }
-    return absl::OkStatus();
   });
 }
 

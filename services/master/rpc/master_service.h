@@ -182,7 +182,7 @@ class MasterService final : public v1::Master::CallbackService {
   // call is of this cluster and `checked` is OK; otherwise answers why not.
   template <typename Work>
   Reactor* AsLeader(Context* context, const absl::Status& checked, Work work);
-  // The same with ask(), which returns the call's status.
+  // The same with ask(), which returns the call's status, or nothing for OK. So do read() and fill() below.
   template <typename Ask>
   Reactor* AskLeader(Context* context, const absl::Status& checked, Ask ask);
   // Answers with read(), called behind a read barrier.

@@ -28,6 +28,22 @@ namespace ballast::master {
 
 using Reactor = MasterService::Reactor;
 
+inline absl::Status FirstError(std::initializer_list<absl::Status> checks) {
+  const auto failed = std::ranges::find_if_not(checks, &absl::Status::ok);
+  return failed == checks.end() ? absl::OkStatus() : *failed;
+}
+
+// The status that step(args...) returns; OK if it returns nothing.
+template <typename Step, typename... Args>
+absl::Status StatusOfStep(Step& step, const Args&... args) {
+  if constexpr (std::is_void_v<decltype(step(args...))>) {
+    step(args...);
+    return absl::OkStatus();
+  } else {
+    return step(args...);
+  }
+}
+
 // The finding of `ballast status`, if there are such objects.
 inline std::optional<NodeReport> ReportOf(const LostObjects& lost) {
   constexpr size_t kShownMax = 5;
@@ -65,8 +81,9 @@ Reactor* MasterService::AsLeader(Context* context, const absl::Status& checked, 
 
 template <typename Ask>
 Reactor* MasterService::AskLeader(Context* context, const absl::Status& checked, Ask ask) {
-  return AsLeader(context, checked,
-                  [ask = std::move(ask)](UnaryAnswer answer) mutable { answer.Finish(ask()); });
+  return AsLeader(context, checked, [ask = std::move(ask)](UnaryAnswer answer) mutable {
+    answer.Finish(StatusOfStep(ask));
+  });
 }
 
 template <typename Then>
@@ -83,7 +100,7 @@ void MasterService::LeadBehindBarrier(UnaryAnswer answer, Then then) {
 template <typename Read>
 void MasterService::ReadBehindBarrier(UnaryAnswer answer, Read read) {
   LeadBehindBarrier(std::move(answer), [read = std::move(read)](UnaryAnswer behind) mutable {
-    behind.Finish(read());
+    behind.Finish(StatusOfStep(read));
   });
 }
 
@@ -143,7 +160,7 @@ void MasterService::Propose(mlog::Command command, UnaryAnswer answer, Fill fill
       return;
     }
     absl::Status status = ToStatus(*result);
-    answer.Finish(status.ok() ? fill(*result) : status);
+    answer.Finish(status.ok() ? StatusOfStep(fill, *result) : status);
   });
 }
 
@@ -168,9 +185,8 @@ Reactor* MasterService::Mutate(Context* context, const absl::Status& checked,
 template <typename Request, typename Fill>
 Reactor* MasterService::MutateKey(Context* context, const Request& request,
                                   const absl::Status& allowed, Fill fill) {
-  absl::Status checked = Check(request, machine_.shard_count());
-  checked.Update(CheckSettingsKnown());
-  checked.Update(allowed);
+  const absl::Status checked =
+      FirstError({Check(request, machine_.shard_count()), CheckSettingsKnown(), allowed});
   return Mutate(
       context, checked,
       [&] { return ToCommand(machine_.ShardOf(request.key()), request, ContextNow()); },

@@ -66,7 +66,6 @@ Reactor* MasterService::GetMaintenance(Context* context, const v1::GetMaintenanc
     response->set_doomed_bytes(doomed.disk_bytes);
     response->set_doomed_first_ms(from_now(doomed.first_due_ms));
     response->set_doomed_last_ms(from_now(doomed.last_due_ms));
-    return absl::OkStatus();
   });
 }
 
@@ -89,7 +88,6 @@ Reactor* MasterService::StartRebalance(Context* context, const v1::StartRebalanc
   return AskLeader(context, absl::OkStatus(), [this, response] {
     leader().rebalance.Start();
     *response->mutable_state() = leader().report.Rebalance(0);
-    return absl::OkStatus();
   });
 }
 
@@ -98,16 +96,12 @@ Reactor* MasterService::StopRebalance(Context* context, const v1::StopRebalanceR
   return AskLeader(context, absl::OkStatus(), [this, response] {
     leader().rebalance.Stop();
     *response->mutable_state() = leader().report.Rebalance(0);
-    return absl::OkStatus();
   });
 }
 
 Reactor* MasterService::ReleaseLossBreaker(Context* context, const v1::ReleaseLossBreakerRequest*,
                                            v1::ReleaseLossBreakerResponse*) {
-  return AskLeader(context, absl::OkStatus(), [this] {
-    leader().repair.ReleaseBreaker();
-    return absl::OkStatus();
-  });
+  return AskLeader(context, absl::OkStatus(), [this] { leader().repair.ReleaseBreaker(); });
 }
 
 Reactor* MasterService::Explain(Context* context, const v1::ExplainRequest* request,
@@ -205,8 +199,7 @@ Reactor* MasterService::FreeDoomed(Context* context, const v1::FreeDoomedRequest
   }
   return AsLeader(context, absl::OkStatus(), [this, response](UnaryAnswer answer) {
     response->set_chunks(machine_.SumDoomed().handles);
-    machine_.ForEachShard([&](const Shard& shard) {
-      if (!shard.serving()) return;
+    machine_.ForEachServedShard([&](const Shard& shard) {
       for (const auto& [position, entry] : shard.doomed().entries())
         response->set_bytes(response->bytes() + DoomedList::DiskBytes(entry));
     });
@@ -241,7 +234,6 @@ Reactor* MasterService::ReclaimSpace(Context* context, const v1::ReclaimSpaceReq
   return AskLeader(context, absl::OkStatus(), [this, response] {
     leader().space.OnRequest();
     response->set_in_progress(leader().space.InProgress());
-    return absl::OkStatus();
   });
 }
 
@@ -292,18 +284,14 @@ Reactor* MasterService::MoveReplicas(Context* context, const v1::MoveReplicasReq
 
 Reactor* MasterService::CheckBalance(Context* context, const v1::CheckBalanceRequest*,
                                      v1::CheckBalanceResponse* response) {
-  return AskLeader(context, absl::OkStatus(), [this, response] {
-    *response = leader().report.Balance();
-    return absl::OkStatus();
-  });
+  return AskLeader(context, absl::OkStatus(),
+                   [this, response] { *response = leader().report.Balance(); });
 }
 
 Reactor* MasterService::ListMigrations(Context* context, const v1::ListMigrationsRequest*,
                                        v1::ListMigrationsResponse* response) {
-  return AskLeader(context, absl::OkStatus(), [this, response] {
-    *response = leader().receiver.Report();
-    return absl::OkStatus();
-  });
+  return AskLeader(context, absl::OkStatus(),
+                   [this, response] { *response = leader().receiver.Report(); });
 }
 
 Reactor* MasterService::ListCopies(Context* context, const v1::ListCopiesRequest* request,
@@ -349,7 +337,6 @@ Reactor* MasterService::ListCopies(Context* context, const v1::ListCopiesRequest
                                        : v1::CopyInfo::STATE_LOGGING,
           since, source);
     });
-    return absl::OkStatus();
   });
 }
 

@@ -24,8 +24,8 @@ namespace ballast::master {
 
 Reactor* MasterService::ListVersions(Context* context, const v1::ListVersionsRequest* request,
                                      v1::ListVersionsResponse* response) {
-  absl::Status checked = Check(*request);
-  checked.Update(CheckMayRead(*context, request->prefix()));
+  const absl::Status checked =
+      FirstError({Check(*request), CheckMayRead(*context, request->prefix())});
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
   const auto list = [this, request, response, hidden](UnaryAnswer loaded) {
     ScanBehindBarrier(std::move(loaded), [=, this]() -> Prefetch {
@@ -47,10 +47,8 @@ Reactor* MasterService::ListVersions(Context* context, const v1::ListVersionsReq
 
 Reactor* MasterService::GetUsage(Context* context, const v1::GetUsageRequest* request,
                                  v1::GetUsageResponse* response) {
-  return ReadAsLeader(context, Check(*request), [this, request, response] {
-    ReadUsage(machine_, *request, *response);
-    return absl::OkStatus();
-  });
+  return ReadAsLeader(context, Check(*request),
+                      [this, request, response] { ReadUsage(machine_, *request, *response); });
 }
 
 Reactor* MasterService::SetObjectLock(Context* context, const v1::SetObjectLockRequest* request,
@@ -58,10 +56,7 @@ Reactor* MasterService::SetObjectLock(Context* context, const v1::SetObjectLockR
   return Mutate(
       context, Check(*request, machine_.shard_count()),
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
-      [response](const mlog::Result& result) {
-        response->set_version_id(result.version_id());
-        return absl::OkStatus();
-      });
+      [response](const mlog::Result& result) { response->set_version_id(result.version_id()); });
 }
 
 Reactor* MasterService::SetBucketRules(Context* context, const v1::SetBucketRulesRequest* request,
@@ -94,7 +89,6 @@ Reactor* MasterService::UpdateMetadata(Context* context, const v1::UpdateMetadat
                    [response](const mlog::Result& result) {
                      response->set_generation(result.generation());
                      response->set_version_id(result.version_id());
-                     return absl::OkStatus();
                    });
 }
 
@@ -103,13 +97,11 @@ Reactor* MasterService::RaiseWriteEpoch(Context* context, const v1::RaiseWriteEp
   return AsLeader(context, Check(*request), [this, request, response](UnaryAnswer answer) {
     std::vector<mlog::Command> commands;
     std::vector<uint32_t> shards;
-    for (uint32_t shard = 0; shard < machine_.shard_count(); ++shard) {
-      const Shard* const found = machine_.FindShard(ShardId(shard));
-      if (found == nullptr || !found->serving()) continue;
-      shards.push_back(shard);
-      commands.emplace_back().set_shard(shard);
-      commands.back().mutable_raise_write_epoch()->set_epoch(request->epoch());
-    }
+    machine_.ForEachServedShard([&](const Shard& shard) {
+      shards.push_back(shard.id().value());
+      mlog::Command& command = commands.emplace_back(CommandFor(shard.id()));
+      command.mutable_raise_write_epoch()->set_epoch(request->epoch());
+    });
     ProposeAll(proposer_, std::move(commands),
                [this, response, shards = std::move(shards),
                 answer = std::move(answer)](const ProposedResults& results) mutable {
@@ -142,19 +134,16 @@ Reactor* MasterService::RestoreDeleted(Context* context, const v1::RestoreDelete
   return MutateKey(context, *request, absl::OkStatus(), [response](const mlog::Result& result) {
     response->set_generation(result.generation());
     response->set_version_id(result.version_id());
-    return absl::OkStatus();
   });
 }
 
 Reactor* MasterService::GetHistory(Context* context, const v1::GetHistoryRequest* request,
                                    v1::GetHistoryResponse* response) {
-  absl::Status checked = Check(*request);
-  checked.Update(CheckSettingsKnown());
+  const absl::Status checked = FirstError({Check(*request), CheckSettingsKnown()});
   return ReadAsLeader(context, checked, [this, request, response] {
     const CommandContext now = ContextNow();
     ReadHistory(machine_, *request, now.wall_unix_ms, now.grace_ms, *response);
     response->set_shards(ListedShards(machine_));
-    return absl::OkStatus();
   });
 }
 
@@ -165,15 +154,14 @@ Reactor* MasterService::GetReplicationBacklog(Context* context,
     const auto read = [this, request, response] {
       ReadReplicationBacklog(machine_, *request, *response);
       response->set_shards(ListedShards(machine_));
-      return absl::OkStatus();
     };
     if (request->may_be_stale()) {
-      const absl::Status status = read();
+      read();
       const bool awaits_scan = absl::c_any_of(response->backlogs(), [](const auto& backlog) {
         return backlog.first_copy() && backlog.keys() == 0;
       });
       if (awaits_scan) leader().history.RunRound();
-      return answer.Finish(status);
+      return answer.Finish(absl::OkStatus());
     }
     // Before the barrier, which covers only what was acknowledged when it began.
     response->set_unix_ms(ContextNow().wall_unix_ms);
@@ -226,7 +214,6 @@ Reactor* MasterService::GetEventBacklog(Context* context, const v1::GetEventBack
   const auto read = [this, request, response] {
     ReadEventBacklog(machine_, *response, proposer_.event_limit_bytes(), proposer_.NowMs());
     if (request->exact()) response->set_shards(ListedShards(machine_));
-    return absl::OkStatus();
   };
   return request->exact() ? ReadAsLeader(context, absl::OkStatus(), read)
                           : AskLeader(context, absl::OkStatus(), read);

@@ -21,26 +21,20 @@ Reactor* MasterService::PutInline(Context* context, const v1::PutInlineRequest* 
   return Mutate(
       context, checked,
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
-      [response](const mlog::Result& result) {
-        FillStored(result, *response);
-        return absl::OkStatus();
-      });
+      [response](const mlog::Result& result) { FillStored(result, *response); });
 }
 
 Reactor* MasterService::DeleteObject(Context* context, const v1::DeleteObjectRequest* request,
                                      v1::DeleteObjectResponse* response) {
   return MutateKey(context, *request, CheckMayDelete(*context, *request),
-                   [response](const mlog::Result& result) {
-                     FillDeleted(result, *response);
-                     return absl::OkStatus();
-                   });
+                   [response](const mlog::Result& result) { FillDeleted(result, *response); });
 }
 
 Reactor* MasterService::BeginWrite(Context* context, const v1::BeginWriteRequest* request,
                                    v1::BeginWriteResponse* response) {
-  absl::Status checked = Check(*request, machine_.shard_count());
-  checked.Update(CheckSettingsKnown());
-  checked.Update(CheckMayChange(*context, request->key()));
+  const absl::Status checked =
+      FirstError({Check(*request, machine_.shard_count()), CheckSettingsKnown(),
+                  CheckMayChange(*context, request->key())});
   mlog::Command command;
   if (checked.ok()) {
     const ReplicaCounts replicas = ReplicasOf(request->wanted_replicas(), settings());
@@ -50,31 +44,23 @@ Reactor* MasterService::BeginWrite(Context* context, const v1::BeginWriteRequest
   return AsLeader(
       context, checked,
       [this, request, response, command = std::move(command)](UnaryAnswer answer) mutable {
-        const ShardId shard(command.shard());
-        if (const auto serving = machine_.Serving(shard); !serving.ok()) {
+        if (const auto serving = machine_.Serving(ShardId(command.shard())); !serving.ok()) {
           answer.Finish(serving.status());
           return;
         }
         // Servers first: a write that cannot succeed now leaves no draft behind.
-        StripePlacements stripes;
-        auto placements = PlaceFirstChunks(machine_, view_, *request, command, stripes);
-        if (!placements.ok()) {
-          answer.Finish(placements.status());
+        auto placed = PlaceFirstChunks(machine_, view_, *request, command);
+        if (!placed.ok()) {
+          answer.Finish(placed.status());
           return;
         }
-        const auto expiry_ms = static_cast<uint32_t>(command.begin_write().expiry_ms());
-        auto fill = [this, request, response, shard, expiry_ms, stripes = std::move(stripes),
-                     placements = *std::move(placements)](const mlog::Result& result) mutable {
-          if (request->no_placement()) view_.LeaveToCaller(DraftId(result.draft_id()));
-          FillBegun(shard, result, expiry_ms, std::move(placements), *response);
-          response->set_compress(ShouldCompress(machine_, view_, request->key()));
-          response->set_may_link(view_.MayLink());
-          AddStripes(shard, result.fragments(), std::move(stripes), *response->mutable_chunks());
-          return absl::OkStatus();
+        auto fill = [this, request, response,
+                     write = *std::move(placed)](const mlog::Result& result) mutable {
+          FillBegun(machine_, view_, *request, result, std::move(write), *response);
         };
         if (const auto begun = leader().spares.TryBegin(*request, command)) {
           response->set_spare(true);
-          answer.Finish(fill(*begun));
+          answer.Finish(StatusOfStep(fill, *begun));
           return;
         }
         Propose(std::move(command), std::move(answer), std::move(fill));
@@ -123,23 +109,20 @@ Reactor* MasterService::SealChunks(Context* context, const v1::SealChunksRequest
   return Mutate(
       context, checked,
       [&] { return ToCommand(ShardOfId(request->draft_id()), *request, settings()); },
-      [](const mlog::Result&) { return absl::OkStatus(); });
+      [](const mlog::Result&) {});
 }
 
 Reactor* MasterService::CommitObject(Context* context, const v1::CommitObjectRequest* request,
                                      v1::CommitObjectResponse* response) {
   return MutateKey(context, *request, CheckMayChange(*context, request->key()),
-                   [response](const mlog::Result& result) {
-                     FillCommitted(result, *response);
-                     return absl::OkStatus();
-                   });
+                   [response](const mlog::Result& result) { FillCommitted(result, *response); });
 }
 
 Reactor* MasterService::AbortWrite(Context* context, const v1::AbortWriteRequest* request,
                                    v1::AbortWriteResponse*) {
   return Mutate(
       context, Check(*request), [&] { return ToCommand(ShardOfId(request->draft_id()), *request); },
-      [](const mlog::Result&) { return absl::OkStatus(); });
+      [](const mlog::Result&) {});
 }
 
 Reactor* MasterService::SetReplication(Context* context, const v1::SetReplicationRequest* request,
@@ -154,16 +137,16 @@ Reactor* MasterService::SetReplication(Context* context, const v1::SetReplicatio
         command.set_wall_unix_ms(ContextNow().wall_unix_ms);
         return command;
       },
-      [](const mlog::Result&) { return absl::OkStatus(); });
+      [](const mlog::Result&) {});
 }
 
 // Objects that are written part by part.
 
 Reactor* MasterService::BeginUpload(Context* context, const v1::BeginUploadRequest* request,
                                     v1::BeginUploadResponse* response) {
-  absl::Status checked = Check(*request, machine_.shard_count());
-  checked.Update(CheckSettingsKnown());
-  checked.Update(CheckMayChange(*context, request->key()));
+  const absl::Status checked =
+      FirstError({Check(*request, machine_.shard_count()), CheckSettingsKnown(),
+                  CheckMayChange(*context, request->key())});
   return Mutate(
       context, checked,
       [&] {
@@ -171,10 +154,7 @@ Reactor* MasterService::BeginUpload(Context* context, const v1::BeginUploadReque
         return ToCommand(machine_.ShardOf(request->key()), *request, replicas.wanted,
                          replicas.required, ContextNow());
       },
-      [response](const mlog::Result& result) {
-        response->set_upload_id(result.draft_id());
-        return absl::OkStatus();
-      });
+      [response](const mlog::Result& result) { response->set_upload_id(result.draft_id()); });
 }
 
 Reactor* MasterService::FinishPart(Context* context, const v1::FinishPartRequest* request,
@@ -182,13 +162,13 @@ Reactor* MasterService::FinishPart(Context* context, const v1::FinishPartRequest
   return Mutate(
       context, Check(*request),
       [&] { return ToCommand(ShardOfId(request->draft_id()), *request, ContextNow()); },
-      [](const mlog::Result&) { return absl::OkStatus(); });
+      [](const mlog::Result&) {});
 }
 
 Reactor* MasterService::ListParts(Context* context, const v1::ListPartsRequest* request,
                                   v1::ListPartsResponse* response) {
-  absl::Status checked = Check(*request);
-  checked.Update(CheckMayRead(*context, request->key()));
+  const absl::Status checked =
+      FirstError({Check(*request), CheckMayRead(*context, request->key())});
   return ReadAsLeader(context, checked, [this, request, response] {
     return ReadParts(machine_, *request, *response);
   });
@@ -196,12 +176,10 @@ Reactor* MasterService::ListParts(Context* context, const v1::ListPartsRequest* 
 
 Reactor* MasterService::ListUploads(Context* context, const v1::ListUploadsRequest* request,
                                     v1::ListUploadsResponse* response) {
-  absl::Status checked = Check(*request);
-  checked.Update(CheckMayRead(*context, request->prefix()));
-  return ReadAsLeader(context, checked, [this, request, response] {
-    ReadUploads(machine_, *request, *response);
-    return absl::OkStatus();
-  });
+  const absl::Status checked =
+      FirstError({Check(*request), CheckMayRead(*context, request->prefix())});
+  return ReadAsLeader(context, checked,
+                      [this, request, response] { ReadUploads(machine_, *request, *response); });
 }
 
 }  // namespace ballast::master

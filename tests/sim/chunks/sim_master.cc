@@ -194,16 +194,15 @@ void SimMaster::Begin(const v1::BeginWriteRequest& request, MasterReply reply) {
     return;
   }
   Command command = master::ToCommand(shard, request, wanted, required, ContextNow());
-  master::StripePlacements stripes;
-  auto placements = master::PlaceFirstChunks(machine_, member_, request, command, stripes);
-  if (!placements.ok()) {
-    reply(Failed(placements.status()));
+  auto placed = master::PlaceFirstChunks(machine_, member_, request, command);
+  if (!placed.ok()) {
+    reply(Failed(placed.status()));
     return;
   }
   Mutate(std::move(command), std::move(reply),
-         [shard, stripes, placements = *std::move(placements)](MasterAnswer& answer) {
-           master::AddPlacements(shard, answer.result.allocated(), placements, answer.placed);
-           master::AddStripes(shard, answer.result.fragments(), stripes,
+         [shard, write = *std::move(placed)](MasterAnswer& answer) {
+           master::AddPlacements(shard, answer.result.allocated(), write.chains, answer.placed);
+           master::AddStripes(shard, answer.result.fragments(), write.stripes,
                               *answer.placed.mutable_chunks());
            return absl::OkStatus();
          });

@@ -510,8 +510,7 @@ std::vector<ChunkHandle> BundleDrainer::TakeRecovered() {
 void BundleDrainer::Advance(ChunkHandle handle, const Bundle& bundle, Drain& drain) {
   const ShardId shard = handle.shard();
   if (!leader_.bundles.MayChange(shard)) return;
-  mlog::Command command;
-  command.set_shard(shard.value());
+  mlog::Command command = CommandFor(shard);
   if (bundle.draining) {
     const uint32_t disks =
         std::max(leader_.conversions.policy().disks(), bundle.profile.parity + 1);

@@ -321,8 +321,7 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
 // --- one attempt ---------------------------------------------------------------------------------
 
 void ConversionLoop::Begin(ConversionTask task, std::optional<NotedObject> awaited_by) {
-  mlog::Command command;
-  command.set_shard(task.chunk.shard().value());
+  mlog::Command command = CommandFor(task.chunk.shard());
   command.mutable_reserve_handles()->set_count(task.handle_count());
   attempts_[task.chunk] = {std::nullopt, /*logging=*/false, policy_changes_, task.profile,
                            std::move(awaited_by)};
@@ -435,8 +434,7 @@ void ConversionLoop::ReleaseAbandoned() {
           leader_.bundles.UsesReservation(handle)) {
         continue;
       }
-      mlog::Command command;
-      command.set_shard(shard.value());
+      mlog::Command command = CommandFor(shard);
       command.mutable_release_handles()->set_first_sequence(first);
       ++proposed_;
       leader_.proposer().Propose(

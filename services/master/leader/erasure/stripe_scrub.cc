@@ -194,11 +194,8 @@ v1::Bundle DescribeBundle(const ChunkTable& table, ShardId shard, const Bundle& 
 }
 
 uint32_t CountReadableFragments(const v1::Stripe& stripe) {
-  uint32_t count = 0;
-  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
-    count += fragment.replicas().empty() ? 0 : 1;
-  }
-  return count;
+  return static_cast<uint32_t>(
+      std::ranges::count_if(stripe.fragments(), &v1::Stripe::Fragment::replicas_size));
 }
 
 v1::StripeLabel LabelOf(ChunkHandle chunk, const v1::Stripe& stripe) {

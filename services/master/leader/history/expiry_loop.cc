@@ -48,8 +48,7 @@ std::optional<mlog::Command> PlanGraceEnd(const Shard& shard, uint64_t now_ms, u
   const uint64_t young_ms = shard.clock_periods().FirstYoungerThan(grace_ms, shard.ClockAt(now_ms));
   const uint64_t due_clock_ms = shard.ClockAt(first_due_ms);
   if (young_ms == 0 || due_clock_ms >= young_ms + grace_ms) return std::nullopt;
-  mlog::Command command;
-  command.set_shard(shard.id().value());
+  mlog::Command command = CommandFor(shard.id());
   command.mutable_shorten_grace()->set_keeps_windows(true);
   command.mutable_shorten_grace()->set_due_until_ms(first_due_ms +
                                                     (young_ms + grace_ms - 1 - due_clock_ms));
@@ -125,8 +124,7 @@ void ExpiryLoop::ShortenGraces(uint64_t now_ms) {
 }
 
 void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handles_left) {
-  mlog::Command command;
-  command.set_shard(shard.id().value());
+  mlog::Command command = CommandFor(shard.id());
   // Group time survives a restart only as far as it has been logged.
   if (outstanding_ == 0 && now_ms >= machine_.group_time_ms() + kLockClockStepMs &&
       shard.AwaitsRetention(machine_.group_time_ms())) {
@@ -226,8 +224,7 @@ void NextRound(const std::shared_ptr<Shortening>& work) {
     if (part.entries > left && !commands.empty()) {
       break;
     }
-    mlog::Command& command = commands.emplace_back();
-    command.set_shard(part.shard.value());
+    mlog::Command& command = commands.emplace_back(CommandFor(part.shard));
     command.mutable_shorten_grace()->set_grace_ms(work->grace_ms);
     command.mutable_shorten_grace()->set_keeps_windows(work->keeps_windows);
     command.mutable_shorten_grace()->set_due_until_ms(work->due_until_ms);
@@ -258,10 +255,10 @@ void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t gra
   auto work = std::make_shared<Shortening>(
       Shortening{proposer, grace_ms, {}, std::move(done), keeps_windows});
   const uint64_t due_ms = proposer.NowMs() + grace_ms;
-  machine.ForEachShard([&](const Shard& shard) {
+  machine.ForEachServedShard([&](const Shard& shard) {
     const DoomedList& doomed = shard.doomed();
     const size_t count = doomed.size() - doomed.retained_count();
-    if (shard.serving() && count > 0 && doomed.last_due_ms() > due_ms) {
+    if (count > 0 && doomed.last_due_ms() > due_ms) {
       work->parts.push_back({shard.id(), count});
     }
   });
@@ -272,9 +269,9 @@ void EndAllGraces(const MasterMachine& machine, Proposer& proposer,
                   absl::AnyInvocable<void(absl::Status)> done) {
   const std::shared_ptr<Shortening> work = ForShortage(proposer, std::move(done));
   const uint64_t now_ms = proposer.NowMs();
-  machine.ForEachShard([&](const Shard& shard) {
+  machine.ForEachServedShard([&](const Shard& shard) {
     const DoomedList& doomed = shard.doomed();
-    if (!shard.serving() || doomed.last_grace_due_ms() <= now_ms) return;
+    if (doomed.last_grace_due_ms() <= now_ms) return;
     Shortening::Part& part = work->parts.emplace_back(Shortening::Part{shard.id()});
     for (auto it = SkipKept(doomed, doomed.entries().begin()); it != doomed.entries().end();
          it = SkipKept(doomed, std::next(it))) {
@@ -296,8 +293,8 @@ bool EndOldestGraces(const MasterMachine& machine, Proposer& proposer, uint64_t 
     if (cursor.entry == cursor.shard->doomed().entries().end()) return;
     next.emplace(cursor.entry->second.due_ms, cursor);
   };
-  machine.ForEachShard([&](const Shard& shard) {
-    if (shard.serving()) add({&shard, shard.doomed().entries().begin()});
+  machine.ForEachServedShard([&](const Shard& shard) {
+    add({&shard, shard.doomed().entries().begin()});
   });
   const std::shared_ptr<Shortening> work = ForShortage(proposer, std::move(done));
   std::map<ShardId, size_t> counts;

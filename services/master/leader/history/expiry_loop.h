@@ -48,14 +48,13 @@ class ExpiryLoop {
   // Decides which due drafts and spares stay.
   using DraftFilter = std::function<bool(const Shard&, const Draft&)>;
   void KeepDraftsIf(DraftFilter keeps) { keeps_draft_ = std::move(keeps); }
-  // An additional tick.
-  void RunNow() { Tick(); }
+  // By itself every Options::tick.
+  void Tick();
   // The time since it last proposed to remove doomed chunks, if it has.
   std::optional<absl::Duration> SinceRemoval() const;
 
  private:
   void Arm();
-  void Tick();
   void ProposeBatch();
   void ShortenGraces(uint64_t now_ms);
   void ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handles_left);

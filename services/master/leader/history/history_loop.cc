@@ -31,20 +31,11 @@ constexpr uint64_t kAmpleFreeBytes = GiB(1);
 
 }  // namespace
 
-void HistoryLoop::Start() {
-  if (!std::exchange(running_, true)) Arm();
-}
+void HistoryLoop::Start() { tick_.After(kHistoryTick); }
 
-void HistoryLoop::Stop() {
-  if (std::exchange(running_, false)) executor_.Cancel(timer_);
-}
-
-void HistoryLoop::Arm() {
-  timer_ = executor_.RunAfter(kHistoryTick, [this] {
-    if (!running_) return;
-    RunRound();
-    Arm();
-  });
+void HistoryLoop::Tick() {
+  RunRound();
+  tick_.After(kHistoryTick);
 }
 
 void HistoryLoop::EndAll(absl::AnyInvocable<void(absl::Status)> done) {
@@ -67,13 +58,10 @@ void HistoryLoop::EndRetained(uint64_t age_ms, const std::string& bucket,
 void HistoryLoop::End(mlog::ExpireDeleted op, absl::AnyInvocable<void(absl::Status)> done) {
   op.set_default_window_ms(default_window_ms_.value_or(0));
   std::vector<mlog::Command> commands;
-  machine_.ForEachShard([&](const Shard& shard) {
+  machine_.ForEachServedShard([&](const Shard& shard) {
     const DeletedEntries& deleted = shard.deleted();
-    if (!shard.serving() || (op.all() ? deleted.stored_bytes() == 0 : deleted.states().empty()))
-      return;
-    mlog::Command& command = commands.emplace_back();
-    command.set_shard(shard.id().value());
-    *command.mutable_expire_deleted() = op;
+    if (op.all() ? deleted.stored_bytes() == 0 : deleted.states().empty()) return;
+    *commands.emplace_back(CommandFor(shard.id())).mutable_expire_deleted() = op;
   });
   ProposeAll(proposer_, std::move(commands),
              [done = std::move(done)](const ProposedResults& results) mutable {
@@ -92,8 +80,7 @@ bool HistoryLoop::NeedsSpace() const {
 void HistoryLoop::PlanFor(const Shard& shard, bool needs_space,
                           std::vector<mlog::Command>& commands) {
   const auto add = [&]() -> mlog::Command& {
-    mlog::Command& command = commands.emplace_back();
-    command.set_shard(shard.id().value());
+    mlog::Command& command = commands.emplace_back(CommandFor(shard.id()));
     command.set_wall_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow())));
     return command;
   };
@@ -115,7 +102,7 @@ void HistoryLoop::PlanFor(const Shard& shard, bool needs_space,
 }
 
 void HistoryLoop::RunRound() {
-  if (proposing_ || !running_ || !proposer_.leading()) return;
+  if (proposing_ || !proposer_.leading()) return;
   const bool needs_space = NeedsSpace();
   std::vector<mlog::Command> commands;
   for (uint32_t looked = 0;
@@ -223,14 +210,13 @@ void ClockLoop::Observe(bool confirmed, Done done) {
     mlog::ObserveClock withdrawal;
     withdrawal.set_old_copy(true);
     if (starts_on_old_copy && previous.resumed && shard.clock_periods().IsNews(withdrawal)) {
-      commands.emplace_back().set_shard(shard.id().value());
-      *commands.back().mutable_observe_clock() = std::move(withdrawal);
+      *commands.emplace_back(CommandFor(shard.id())).mutable_observe_clock() =
+          std::move(withdrawal);
     } else if (!shard.clock_periods().IsNews(reading)) {
       previous = present;
       return;
     }
-    commands.emplace_back().set_shard(shard.id().value());
-    *commands.back().mutable_observe_clock() = std::move(reading);
+    *commands.emplace_back(CommandFor(shard.id())).mutable_observe_clock() = std::move(reading);
   });
   if (commands.empty()) return done(absl::OkStatus());
   proposing_ = true;
@@ -252,8 +238,7 @@ v1::GetGroupClockResponse ClockLoop::Describe(uint64_t default_window_ms) {
   response.set_synchronized(wall.synchronized);
   response.set_counts_downtime(true);  // endpoints of 1.1 read it
   const uint64_t now_ms = proposer_.NowMs();
-  machine_.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine_.ForEachServedShard([&](const Shard& shard) {
     AddExpiryDelays(shard, now_ms, default_window_ms, *response.mutable_delays());
   });
   return response;

@@ -27,10 +27,12 @@ namespace ballast::master {
 class HistoryLoop {
  public:
   HistoryLoop(Executor& executor, Clock& clock, const MasterMachine& machine, Proposer& proposer)
-      : executor_(executor), clock_(clock), machine_(machine), proposer_(proposer) {}
+      : clock_(clock),
+        machine_(machine),
+        proposer_(proposer),
+        tick_(executor, [this] { Tick(); }) {}
 
   void Start();
-  void Stop();
   // The cluster's grace period. Until it is told, no deleted entry is dropped.
   void SetDefaultWindow(uint64_t window_ms) { default_window_ms_ = window_ms; }
   // Ends the window of all deleted entries. `done` is told the log's first failure.
@@ -43,19 +45,17 @@ class HistoryLoop {
 
  private:
   void End(mlog::ExpireDeleted op, absl::AnyInvocable<void(absl::Status)> done);
-  void Arm();
+  void Tick();
   bool NeedsSpace() const;
   void PlanFor(const Shard& shard, bool needs_space, std::vector<mlog::Command>& commands);
 
-  Executor& executor_;
   Clock& clock_;
   const MasterMachine& machine_;
   Proposer& proposer_;
   std::optional<uint64_t> default_window_ms_;
-  Executor::TimerId timer_ = 0;
-  bool running_ = false;
   bool proposing_ = false;
   ShardId next_;  // to look at first in the next round
+  LaterRun tick_;
   Lifetime life_;
 };
 

@@ -131,7 +131,7 @@ bool SpaceReclaimer::EndGraces(uint64_t bytes, bool takes_all) {
   auto done = life_.Guard([this](const absl::Status&) {
     logging_ = false;  // after a failure the writer's next attempt starts again
     last_progress_ = leader_.Now();
-    leader_.expiry.RunNow();
+    leader_.expiry.Tick();
   });
   if (takes_all) {
     EndAllGraces(machine, leader_.proposer(), std::move(done));

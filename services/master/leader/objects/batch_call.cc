@@ -59,13 +59,6 @@ bool IsRead(const Operation& operation) {
   return operation.has_get_object() || operation.has_stat_object();
 }
 
-void SetStatus(const absl::Status& status, Outcome& outcome) {
-  outcome.set_code(static_cast<uint32_t>(status.code()));
-  if (status.ok()) return;
-  outcome.set_text(std::string(status.message()));
-  if (const auto detail = DetailOf(status)) *outcome.mutable_error() = *detail;
-}
-
 class BatchCall : public std::enable_shared_from_this<BatchCall> {
  public:
   BatchCall(const BatchTools& tools, const v1::BatchRequest& request,
@@ -157,15 +150,13 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   // False if there are none; then the operation has its outcome.
   bool Place(int i) {
     const v1::BeginWriteRequest& request = request_.operations(i).begin_write();
-    StripePlacements stripes;
-    auto placements =
-        PlaceFirstChunks(*tools_.machine, *tools_.view, request, commands_[i], stripes);
-    if (!placements.ok()) {
-      SetStatus(placements.status(), *response_.mutable_outcomes(i));
+    absl::StatusOr<PlacedWrite> placed =
+        PlaceFirstChunks(*tools_.machine, *tools_.view, request, commands_[i]);
+    if (!placed.ok()) {
+      SetStatus(placed.status(), *response_.mutable_outcomes(i));
       return false;
     }
-    begun_[i] = {*std::move(placements), ShardId(commands_[i].shard()),
-                 static_cast<uint32_t>(commands_[i].begin_write().expiry_ms()), std::move(stripes)};
+    placed_[i] = *std::move(placed);
     return true;
   }
 
@@ -237,20 +228,10 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
       case Operation::kDeleteObject:
         FillDeleted(result, *outcome.mutable_delete_object());
         return;
-      case Operation::kBeginWrite: {
-        if (request_.operations(place).begin_write().no_placement()) {
-          tools_.view->LeaveToCaller(DraftId(result.draft_id()));
-        }
-        Begun& begun = begun_.at(place);
-        FillBegun(begun.shard, result, begun.expiry_ms, std::move(begun.placements),
-                  *outcome.mutable_begin_write());
-        outcome.mutable_begin_write()->set_compress(ShouldCompress(
-            *tools_.machine, *tools_.view, request_.operations(place).begin_write().key()));
-        outcome.mutable_begin_write()->set_may_link(tools_.view->MayLink());
-        AddStripes(begun.shard, result.fragments(), std::move(begun.stripes),
-                   *outcome.mutable_begin_write()->mutable_chunks());
+      case Operation::kBeginWrite:
+        FillBegun(*tools_.machine, *tools_.view, request_.operations(place).begin_write(), result,
+                  std::move(placed_.at(place)), *outcome.mutable_begin_write());
         return;
-      }
       case Operation::kSealChunks:
         outcome.mutable_seal_chunks();
         return;
@@ -267,14 +248,6 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
     }
   }
 
-  // A begin_write whose servers are chosen and whose command is proposed.
-  struct Begun {
-    std::vector<Placement> placements;
-    ShardId shard;
-    uint32_t expiry_ms = 0;
-    StripePlacements stripes;
-  };
-
   const BatchTools tools_;
   const v1::BatchRequest& request_;
   std::vector<mlog::Command> commands_;
@@ -282,8 +255,8 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   absl::AnyInvocable<void()> done_;
   int begin_ = 0;  // the round: operations [begin_, end_)
   int end_ = 0;
-  std::map<int, Begun> begun_;  // by place
-  size_t reply_bytes_;          // of reads so far, and what all begin_write may take
+  std::map<int, PlacedWrite> placed_;  // by place
+  size_t reply_bytes_;                 // of reads so far, and what all begin_write may take
 };
 
 }  // namespace
@@ -310,12 +283,7 @@ bool IsOverdue(const PlacementView& view, Standing standing) {
   return standing == Standing::kUnheard && !view.AwaitsFirstHeartbeats();
 }
 
-template <typename Indexes>
-absl::InlinedVector<ServerIndex, kFragmentsMax> ToServers(const Indexes& indexes) {
-  absl::InlinedVector<ServerIndex, kFragmentsMax> servers;
-  for (const uint32_t index : indexes) servers.emplace_back(index);
-  return servers;
-}
+using Servers = absl::InlinedVector<ServerIndex, kFragmentsMax>;
 
 // A stripe is sealed whole or not at all.
 absl::Status CheckStripeServers(const PlacementView& view, StorageClass of,
@@ -330,7 +298,8 @@ absl::Status CheckStripeServers(const PlacementView& view, StorageClass of,
     unheard |= standing == Standing::kUnheard;
   }
   if (unheard) return Unheard();
-  if (!view.MaySealStripe(ToServers(stripe.server_indexes()), of)) stripe.clear_server_indexes();
+  const Servers servers(stripe.server_indexes().begin(), stripe.server_indexes().end());
+  if (!view.MaySealStripe(servers, of)) stripe.clear_server_indexes();
   return absl::OkStatus();
 }
 
@@ -382,7 +351,7 @@ absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
     }
     const ChunkWrite write{draft->id, replicas.wanted, draft->required_replicas,
                            chunk.length_bytes(), replicas.storage_class};
-    if (!view.MaySeal(write, ToServers(left))) left.clear();
+    if (!view.MaySeal(write, Servers(left.begin(), left.end()))) left.clear();
     chunk.mutable_server_indexes()->Assign(left.begin(), left.end());
   }
   return absl::OkStatus();
@@ -432,9 +401,9 @@ absl::Status CheckSealed(const Shard& shard, const PlacementView& view,
   for (const Draft* draft : drafts) {
     if (draft == nullptr || view.IsLeftToCaller(draft->id)) continue;
     required = draft->required_replicas;
-    draft->ForEachSealedRun([&](const Draft::PositionedRun& part) {
+    for (const Draft::PositionedRun& part : draft->SealedRuns()) {
       shard.chunks().ForEachChunk(part.run.first, part.run.end(), look);
-    });
+    }
   }
   if (short_of > 0) {
     return MakeError(v1::REASON_CHUNK_UNAVAILABLE,

@@ -18,9 +18,7 @@ static_assert(kReservationKeptAcrossTerms < kReservationHandover &&
 
 TargetReservations::TargetReservations(const MasterMachine& machine, RaftTerm term, SteadyTime now)
     : machine_(machine), term_(term) {
-  machine_.ForEachShard([&](const Shard& shard) {
-    if (shard.serving()) Withhold(shard, now);
-  });
+  machine_.ForEachServedShard([&](const Shard& shard) { Withhold(shard, now); });
   // Another caller would get no keys, but would make the holder give up its transfers.
   for (auto& [target, handover] : handovers_) handover.reserved_until = now + kReservationHandover;
 }
@@ -55,8 +53,7 @@ void TargetReservations::Fetch(const v1::FetchPendingKeysRequest& request, Stead
   response.set_reserved(true);
   response.set_term(term_.value());
   response.mutable_tenures()->Resize(static_cast<int>(machine_.shard_count()), 0);
-  machine_.ForEachShard([&response](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine_.ForEachServedShard([&response](const Shard& shard) {
     response.set_tenures(static_cast<int>(shard.id().value()),
                          shard.acquired_version().value() + 1);
   });

@@ -73,12 +73,11 @@ void FillPage(const Request& request, Response& response, absl::string_view hidd
               const List& list) {
   const size_t limit = PageLimit(request.limit());
   ListPage page = list(request.start_after(), limit);
-  const auto first_hidden = hidden.empty()
-                                ? page.entries.end()
-                                : std::find_if(page.entries.begin(), page.entries.end(),
-                                               [hidden](const ListEntry& entry) {
-                                                 return absl::StartsWith(entry.key, hidden);
-                                               });
+  const auto is_hidden = [hidden](const ListEntry& entry) {
+    return absl::StartsWith(entry.key, hidden);
+  };
+  const auto first_hidden =
+      hidden.empty() ? page.entries.end() : absl::c_find_if(page.entries, is_hidden);
   ListPage rest;
   if (first_hidden != page.entries.end()) {
     // The page is filled from behind them: callers continue after its last entry.
@@ -155,11 +154,9 @@ struct ServedShards {
 
 ServedShards FindServedShards(const MasterMachine& machine) {
   ServedShards served{ShardSet(machine.shard_count())};
-  machine.ForEachShard([&](const Shard& shard) {
-    if (shard.serving()) {
-      served.set.Add(shard.id());
-      ++served.count;
-    }
+  machine.ForEachServedShard([&](const Shard& shard) {
+    served.set.Add(shard.id());
+    ++served.count;
   });
   return served;
 }
@@ -232,10 +229,7 @@ absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
   if (!request.with_content()) {
     ASSIGN_OR_RETURN(const Shard* shard, machine.Serving(machine.ShardOf(request.key())));
     const Generation generation(request.generation());
-    const ObjectRecord* object = shard->objects().Find(request.key());
-    if (object == nullptr || object->generation() != generation) {
-      object = shard->versions().Find(request.key(), generation);
-    }
+    const ObjectRecord* const object = shard->FindGeneration(request.key(), generation);
     if (object != nullptr) RETURN_IF_ERROR(CheckIsPlaintext(*object));
   }
   MasterMachine::ChunkPlace first{.position = request.first_position(),
@@ -343,8 +337,7 @@ void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& req
     });
   };
   const bool is_behind = request.after_key() >= request.prefix();
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine.ForEachServedShard([&](const Shard& shard) {
     advance(shard, is_behind ? request.after_key() : request.prefix(),
             DraftId(is_behind ? request.after_upload_id() : 0));
   });

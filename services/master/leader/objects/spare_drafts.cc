@@ -26,10 +26,8 @@ mlog::Result BegunWithSpare(const Draft& spare, const mlog::Command::BeginWrite&
   result.set_draft_id(spare.id.value());
   result.set_wanted_replicas(begin.wanted_replicas());
   result.set_required_replicas(begin.required_replicas());
-  result.mutable_allocated()->set_first_sequence(first);
-  result.mutable_allocated()->set_count(begin.chunk_count());
-  result.mutable_fragments()->set_first_sequence(first + begin.chunk_count());
-  result.mutable_fragments()->set_count(begin.fragment_count());
+  *result.mutable_allocated() = ToLogged(Run{first, begin.chunk_count()});
+  *result.mutable_fragments() = ToLogged(Run{first + begin.chunk_count(), begin.fragment_count()});
   return result;
 }
 
@@ -99,8 +97,7 @@ bool SpareDrafts::Fill(Stock& stock, ShardId id, uint32_t handle_count, uint64_t
   if (shard == nullptr || !shard->owned() || shard->drafts().spares().size() >= limit) return false;
   // In an old copy of the metadata, a spare would hide newer handles that are yet to be reported.
   if (!fleet_.IsSettled(id)) return false;
-  mlog::Command command;
-  command.set_shard(id.value());
+  mlog::Command command = CommandFor(id);
   command.mutable_reserve_draft()->set_handle_count(handle_count);
   command.mutable_reserve_draft()->set_expiry_ms(expiry_ms);
   const uint64_t until_ms = now_ms + expiry_ms;
@@ -314,8 +311,7 @@ void InheritedSpares::Purge(absl::AnyInvocable<void(absl::Status)> done) {
   std::vector<mlog::Command> commands;
   const uint64_t now_ms = leader_.proposer().NowMs();
   for (const ShardId shard : leader_.catalog().owned_shards()) {
-    mlog::Command command;
-    command.set_shard(shard.value());
+    mlog::Command command = CommandFor(shard);
     const Shard& owned = *leader_.machine().FindShard(shard);
     for (const auto& [id, spare] : owned.drafts().spares()) {
       if (spare.due_ms() <= now_ms &&

@@ -9,11 +9,9 @@
 
 namespace ballast::master {
 
-absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
-                                                        PlacementView& view,
-                                                        const v1::BeginWriteRequest& request,
-                                                        v1::master_log::Command& command,
-                                                        StripePlacements& stripes) {
+absl::StatusOr<PlacedWrite> PlaceFirstChunks(const MasterMachine& machine, PlacementView& view,
+                                             const v1::BeginWriteRequest& request,
+                                             mlog::Command& command) {
   const Shard& shard = *machine.FindShard(ShardId(command.shard()));
   FollowBucket(shard, view.policy(), command);
   v1::master_log::Command::BeginWrite& begin = *command.mutable_begin_write();
@@ -27,15 +25,21 @@ absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& mac
     begin.set_required_replicas(upload->required_replicas);
     replicas = ReplicasOfNextChunk(drafts, *upload, view.policy());
   }
-  if (request.no_placement()) return std::vector<Placement>(request.chunk_count());
+  PlacedWrite placed{shard.id(), static_cast<uint32_t>(begin.expiry_ms())};
+  if (request.no_placement()) {
+    placed.chains.resize(request.chunk_count());
+    return placed;
+  }
   PlacementRequest placement = ToPlacement(request, replicas, begin.required_replicas());
   if (request.with_stripes()) {
+    StripePlacements& stripes = placed.stripes;
     stripes.profile = view.policy().ProfileFor(request.key(), replicas);
     stripes.stripes = view.PlaceStripes(placement, stripes.profile);
     begin.set_fragment_count(stripes.fragment_count());
     placement.is_fallback = !stripes.stripes.empty();
   }
-  return view.PlaceChunks(placement);
+  ASSIGN_OR_RETURN(placed.chains, view.PlaceChunks(placement));
+  return placed;
 }
 
 StripePlacements PlaceNextStripes(const MasterMachine& machine, PlacementView& view,
@@ -55,6 +59,17 @@ namespace {
 StorageClass ClassOfBucket(const Shard& shard, absl::string_view key) {
   const mlog::BucketRules* const rules = shard.FindRules(BucketOfKey(key));
   return StorageClassNumbered(rules == nullptr ? 0 : rules->storage_class());
+}
+
+// Whether the writer of a new object or part should compress it: as its bucket says, or else the store.
+bool ShouldCompress(const MasterMachine& machine, const PlacementView& view,
+                    absl::string_view key) {
+  const Shard* const shard = machine.FindShard(machine.ShardOf(key));
+  // Backups and offline tools read the store's own records.
+  if (shard == nullptr || IsReservedKey(key)) return false;
+  const v1::master_log::BucketRules* const rules = shard->FindRules(BucketOfKey(key));
+  const auto own = static_cast<v1::Compression>(rules == nullptr ? 0 : rules->compression());
+  return (own == v1::COMPRESSION_UNSPECIFIED ? view.compression() : own) == v1::COMPRESSION_ON;
 }
 
 // `op` has the key and the metadata of a new object.
@@ -120,24 +135,20 @@ void AddStripes(ShardId shard, const v1::master_log::Run& fragments, StripePlace
   }
 }
 
-bool ShouldCompress(const MasterMachine& machine, const PlacementView& view,
-                    absl::string_view key) {
-  const Shard* const shard = machine.FindShard(machine.ShardOf(key));
-  // Backups and offline tools read the store's own records.
-  if (shard == nullptr || IsReservedKey(key)) return false;
-  const v1::master_log::BucketRules* const rules = shard->FindRules(BucketOfKey(key));
-  const auto own = static_cast<v1::Compression>(rules == nullptr ? 0 : rules->compression());
-  return (own == v1::COMPRESSION_UNSPECIFIED ? view.compression() : own) == v1::COMPRESSION_ON;
-}
-
-void FillBegun(ShardId shard, const v1::master_log::Result& result, uint32_t expiry_ms,
-               std::vector<Placement> placements, v1::BeginWriteResponse& response) {
+void FillBegun(const MasterMachine& machine, PlacementView& view,
+               const v1::BeginWriteRequest& request, const mlog::Result& result, PlacedWrite placed,
+               v1::BeginWriteResponse& response) {
+  if (request.no_placement()) view.LeaveToCaller(DraftId(result.draft_id()));
   response.set_draft_id(result.draft_id());
   response.set_wanted_replicas(result.wanted_replicas());
   response.set_required_replicas(result.required_replicas());
-  response.set_expiry_ms(expiry_ms);
+  response.set_expiry_ms(placed.expiry_ms);
   response.set_checks_safety(true);
-  AddPlacements(shard, result.allocated(), std::move(placements), response);
+  response.set_compress(ShouldCompress(machine, view, request.key()));
+  response.set_may_link(view.MayLink());
+  AddPlacements(placed.shard, result.allocated(), std::move(placed.chains), response);
+  AddStripes(placed.shard, result.fragments(), std::move(placed.stripes),
+             *response.mutable_chunks());
 }
 
 void FillCommitted(const v1::master_log::Result& result, v1::CommitObjectResponse& response) {

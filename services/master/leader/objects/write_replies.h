@@ -52,15 +52,21 @@ struct StripePlacements {
   }
 };
 
+// A write whose servers are chosen, until its command has been executed.
+struct PlacedWrite {
+  ShardId shard;
+  uint32_t expiry_ms = 0;
+  std::vector<Placement> chains = {};
+  StripePlacements stripes = {};
+};
+
 // Chains for the first chunks of a write that is about to begin as `command` says; empty ones if
 // the request wants no placement. A part gets the replicas of its upload in `command`. Its shard is
 // served. Fails like PlacementView::PlaceChunks.
 // Also stripes, if the request and the policy allow them. `command` then asks for their handles.
-absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
-                                                        PlacementView& view,
-                                                        const v1::BeginWriteRequest& request,
-                                                        v1::master_log::Command& command,
-                                                        StripePlacements& stripes);
+absl::StatusOr<PlacedWrite> PlaceFirstChunks(const MasterMachine& machine, PlacementView& view,
+                                             const v1::BeginWriteRequest& request,
+                                             mlog::Command& command);
 
 // Stripes for further chunks of a draft.
 StripePlacements PlaceNextStripes(const MasterMachine& machine, PlacementView& view,
@@ -88,12 +94,10 @@ void AddPlacements(ShardId shard, const v1::master_log::Run& allocated,
   }
 }
 
-// Whether the writer of a new object or part should compress it: as its bucket says, or else the store.
-bool ShouldCompress(const MasterMachine& machine, const PlacementView& view, absl::string_view key);
-
 // The answer to a BeginWrite that was executed.
-void FillBegun(ShardId shard, const v1::master_log::Result& result, uint32_t expiry_ms,
-               std::vector<Placement> placements, v1::BeginWriteResponse& response);
+void FillBegun(const MasterMachine& machine, PlacementView& view,
+               const v1::BeginWriteRequest& request, const mlog::Result& result, PlacedWrite placed,
+               v1::BeginWriteResponse& response);
 
 // The answer to a CommitObject that was executed.
 void FillCommitted(const v1::master_log::Result& result, v1::CommitObjectResponse& response);

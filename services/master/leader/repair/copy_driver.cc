@@ -338,8 +338,7 @@ void CopyDriver::SendReplicate(const CopyEffects::Replicate& order) {
 }
 
 void CopyDriver::ProposeLocation(const CopyEffects::Log& log) {
-  std::vector<mlog::Command> commands(1);
-  commands[0].set_shard(log.handle.shard().value());
+  std::vector<mlog::Command> commands = {CommandFor(log.handle.shard())};
   auto* const change = commands[0].mutable_update_locations()->add_changes();
   change->set_handle(log.handle.value());
   change->add_add_servers(log.add.value());
@@ -410,8 +409,7 @@ void CopyDriver::ProposeTrimEnd(const TrimStep& step) {
     return;
   }
   const bool finished = step.kind == TrimStep::Kind::kFinish;
-  mlog::Command command;
-  command.set_shard(step.handle.shard().value());
+  mlog::Command command = CommandFor(step.handle.shard());
   if (finished) {
     command.mutable_finish_trim()->set_handle(step.handle.value());
     command.mutable_finish_trim()->set_server_index(step.server.value());
@@ -442,9 +440,9 @@ constexpr int kMovesMax = 1024;
 struct Gathering {
   v1::MoveReplicasResponse* response = nullptr;
   int missing = 0;
-  bool some_begun = false;  // certainly
-  absl::Status failure;     // of the call
   absl::AnyInvocable<void(absl::Status)> done;
+  bool some_begun = false;    // certainly
+  absl::Status failure = {};  // of the call
 };
 
 void Take(Gathering& gathering, int index, absl::StatusOr<CopyOutcome> outcome) {
@@ -457,13 +455,7 @@ void Take(Gathering& gathering, int index, absl::StatusOr<CopyOutcome> outcome) 
     const absl::Status& status = outcome->status;
     v1::MoveReplicasResponse::Outcome& entry = *gathering.response->mutable_outcomes(index);
     entry.set_bytes_copied(outcome->bytes_copied);
-    entry.set_code(static_cast<uint32_t>(status.code()));
-    if (!status.ok()) {
-      entry.set_text(std::string(status.message()));
-      if (const auto detail = DetailOf(status)) {
-        *entry.mutable_error() = *detail;
-      }
-    }
+    SetStatus(status, entry);
     gathering.some_begun |= status.ok() || outcome->bytes_copied > 0;
   }
   if (--gathering.missing > 0) {
@@ -493,14 +485,10 @@ absl::Status Check(const v1::MoveReplicasRequest& request) {
 
 void RunMoves(CopyDriver& copies, const v1::MoveReplicasRequest& request,
               v1::MoveReplicasResponse& response, absl::AnyInvocable<void(absl::Status)> done) {
-  auto gathering = std::make_shared<Gathering>();
-  gathering->response = &response;
-  gathering->missing = request.moves_size();
-  gathering->done = std::move(done);
+  auto gathering =
+      std::make_shared<Gathering>(Gathering{&response, request.moves_size(), std::move(done)});
   for (int i = 0; i < request.moves_size(); ++i) {
     response.add_outcomes();
-  }
-  for (int i = 0; i < request.moves_size(); ++i) {
     const v1::MoveReplicasRequest::Move& move = request.moves(i);
     copies.Move(ChunkHandle(move.handle()), move.from_server_id(), move.to_server_id(),
                 [gathering, i](absl::StatusOr<CopyOutcome> outcome) {

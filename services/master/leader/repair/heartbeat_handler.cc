@@ -106,18 +106,15 @@ void HeartbeatHandler::OnStreamHeartbeat(uint64_t stream,
     CloseStream(stream, server.status());
     return;
   }
-  auto ingest = std::make_shared<Ingest>();
-  ingest->heartbeat = heartbeat;
-  ingest->server = *server;
-  ingest->session = sessions_[*server].number;
-  ingest->done = [this, stream, heartbeat, index = *server](absl::Status status) {
+  auto answer = [this, stream, heartbeat, index = *server](absl::Status status) {
     if (!status.ok()) {
       CloseStream(stream, status);
     } else if (const auto it = streams_.find(stream); it != streams_.end()) {
       it->second.sink->Answer(MakeReply(index, *heartbeat));
     }
   };
-  Continue(std::move(ingest));
+  Continue(std::make_shared<Ingest>(Ingest{heartbeat, *server, sessions_[*server].number,
+                                           /*is_unary=*/false, std::move(answer)}));
 }
 
 void HeartbeatHandler::EndStream(uint64_t stream, bool by_server) {
@@ -161,20 +158,16 @@ void HeartbeatHandler::OnUnaryHeartbeat(std::shared_ptr<const v1::Heartbeat> hea
     return;
   }
   session.last_sequence = heartbeat->sequence();
-  auto ingest = std::make_shared<Ingest>();
-  ingest->heartbeat = heartbeat;
-  ingest->server = *server;
-  ingest->session = session.number;
-  ingest->is_unary = true;
-  ingest->done = [this, heartbeat, index = *server,
-                  done = std::move(done)](absl::Status status) mutable {
+  auto answer = [this, heartbeat, index = *server,
+                 done = std::move(done)](absl::Status status) mutable {
     if (status.ok()) {
       done(MakeReply(index, *heartbeat));
     } else {
       done(std::move(status));
     }
   };
-  Continue(std::move(ingest));
+  Continue(std::make_shared<Ingest>(
+      Ingest{heartbeat, *server, session.number, /*is_unary=*/true, std::move(answer)}));
 }
 
 // --- admission -----------------------------------------------------------------------------------

@@ -150,10 +150,10 @@ class HeartbeatHandler {
     ServerIndex server;
     uint64_t session = 0;
     bool is_unary = false;
-    int shard = 0;                    // next of heartbeat->shards()
-    ReplicaMap::Cursor cursor;        // in it
-    ReplicaMap::EmptyCursor emptied;  // unary: the shards that were not named
     absl::AnyInvocable<void(absl::Status)> done;
+    int shard = 0;                         // next of heartbeat->shards()
+    ReplicaMap::Cursor cursor = {};        // in it
+    ReplicaMap::EmptyCursor emptied = {};  // unary: the shards that were not named
   };
 
   absl::StatusOr<ServerIndex> Admit(const v1::Heartbeat& heartbeat, uint64_t stream);

@@ -24,8 +24,7 @@ ReplicaRule ConfiguredReplicaRule(const ProtectionPolicy& policy, const Draft& d
 // A command for some of the shard's outdated writes and uploads, which all get the same rule.
 std::optional<mlog::Command> PlanDraftReplicas(const Shard& shard, const v1::Registry& registry,
                                                const ProtectionPolicy& policy) {
-  mlog::Command command;
-  command.set_shard(shard.id().value());
+  mlog::Command command = CommandFor(shard.id());
   mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
   op.set_registry_version(registry.version());
   ReplicaRule chosen;
@@ -162,8 +161,7 @@ bool ExpendableLoop::DeleteIfLost(const Shard& shard, const ObjectRecord& object
   const std::pair entry(shard.id(), object.generation());
   if (!deleting_.insert(entry).second) return true;
   const uint64_t grace_ms = leader_.fleet.directory().settings().grace_ms();
-  mlog::Command command;
-  command.set_shard(shard.id().value());
+  mlog::Command command = CommandFor(shard.id());
   command.set_wall_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(leader_.WallNow())));
   command.mutable_undo()->set_default_window_ms(grace_ms);
   mlog::Command::Delete& op = *command.mutable_delete_object();

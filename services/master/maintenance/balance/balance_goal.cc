@@ -279,10 +279,8 @@ Utilisation MeasureUtilisation(const ClusterView& view, double threshold_points)
       result.underloaded.push_back(i);
     }
   }
-  std::stable_sort(result.overloaded.begin(), result.overloaded.end(),
-                   [&](size_t a, size_t b) { return pct(a) > pct(b); });
-  std::stable_sort(result.underloaded.begin(), result.underloaded.end(),
-                   [&](size_t a, size_t b) { return pct(a) < pct(b); });
+  std::ranges::stable_sort(result.overloaded, std::greater(), pct);
+  std::ranges::stable_sort(result.underloaded, {}, pct);
   return result;
 }
 

@@ -81,9 +81,7 @@ size_t AddNotedObject(const BundleFinder::World& world, const Shard& shard, absl
     AddDeletedMembers(world, shard, *entry);
     return CountOf(entry->chunks);
   }
-  const ObjectRecord* object = shard.objects().Find(key);
-  if (object == nullptr || object->generation() != generation)
-    object = shard.versions().Find(key, generation);
+  const ObjectRecord* const object = shard.FindGeneration(key, generation);
   if (object == nullptr) return 0;
   AddSmallChunks(world, shard, *object, world.now);
   return object->chunk_count();

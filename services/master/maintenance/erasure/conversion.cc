@@ -110,8 +110,7 @@ std::vector<uint32_t> Conversion::Checksums() const {
 }
 
 v1::master_log::Command Conversion::Command() const {
-  v1::master_log::Command command;
-  command.set_shard(task_.chunk.shard().value());
+  mlog::Command command = CommandFor(task_.chunk.shard());
   v1::master_log::Command::ConvertChunk& op = *command.mutable_convert_chunk();
   op.set_handle(task_.chunk.value());
   op.set_if_first_fragment(task_.old_first_fragment);
@@ -185,8 +184,7 @@ void ExamineObject(const World& world, const Shard& shard, const ObjectRecord& o
       now.storage_class != StorageClass::kStandard || next.storage_class != StorageClass::kStandard;
   // The other objects are DefaultReplicasPlanner's.
   if (!own.has_value() && now.source != mlog::REPLICA_SOURCE_BUCKET && !has_class) return;
-  mlog::Command& command = found.commands.emplace_back();
-  command.set_shard(shard.id().value());
+  mlog::Command& command = found.commands.emplace_back(CommandFor(shard.id()));
   mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
   op.set_default_replicas(own.value_or(world.policy.default_replicas()));
   op.set_registry_version(world.registry_version);
@@ -250,10 +248,7 @@ Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
     noted_.pop_front();
     const Shard* const shard = ShardToExamine(world, noted.shard);
     if (shard == nullptr) continue;
-    const ObjectRecord* object = shard->objects().Find(noted.key);
-    if (object == nullptr || object->generation() != noted.generation) {
-      object = shard->versions().Find(noted.key, noted.generation);
-    }
+    const ObjectRecord* const object = shard->FindGeneration(noted.key, noted.generation);
     if (object != nullptr) {
       ExamineObject(world, *shard, *object, found);
     } else if (const DoomedEntry* const entry = shard->doomed().Find(noted.generation);

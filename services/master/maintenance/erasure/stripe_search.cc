@@ -50,8 +50,7 @@ std::optional<v1::master_log::Command> PlanAdoption(ShardId shard, uint64_t sequ
                                                     const FoundStripe& found,
                                                     const std::map<uint64_t, Stray>& strays) {
   const ErasureProfile profile = found.layout.profile;
-  v1::master_log::Command command;
-  command.set_shard(shard.value());
+  mlog::Command command = CommandFor(shard);
   v1::master_log::Command::ConvertChunk& op = *command.mutable_convert_chunk();
   op.set_handle(ChunkHandle(shard, sequence).value());
   op.set_if_first_fragment(chunk.first_fragment);
@@ -231,8 +230,7 @@ std::vector<v1::Command::Replicate> PlanDerivations(const StrayBundle& found) {
 
 v1::master_log::Command AdoptionOf(const StrayBundle& found) {
   const v1::Bundle& bundle = found.bundle;
-  v1::master_log::Command command;
-  command.set_shard(ChunkHandle(bundle.pieces(0).handle()).shard().value());
+  mlog::Command command = CommandFor(ChunkHandle(bundle.pieces(0).handle()).shard());
   v1::master_log::Command::FormBundle& op = *command.mutable_form_bundle();
   op.set_adopts(true);
   op.mutable_supersedes()->Add(found.supersedes.begin(), found.supersedes.end());

@@ -199,7 +199,7 @@ void CopyCensus::CountDraft(const Shard& shard, const Draft& draft, StrengthMete
   Strength weakest;
   if (outdated) weakest.copies = weakest.devices = weakest.zones = static_cast<int>(wanted);
   Runs chunks;
-  draft.ForEachSealedRun([&](const Draft::PositionedRun& part) { chunks.push_back(part.run); });
+  for (const Draft::PositionedRun& part : draft.SealedRuns()) chunks.push_back(part.run);
   for (const Run& run : chunks) MeasureRun(shard, run, wanted, std::nullopt, meter, weakest);
   // It may yet be committed, so it still keeps its last servers from stopping.
   if (weakest.copies > 0 && !chunks.empty() &&
@@ -283,7 +283,7 @@ ChunkTally::ChunkTally(const Shard& shard, const ServerDirectory& directory,
   }
   shard.drafts().ForEach([&](const Draft& draft) {
     others += draft.sealed_count();
-    draft.ForEachSealedRun([&](const Draft::PositionedRun& part) { Exclude(part.run); });
+    for (const Draft::PositionedRun& part : draft.SealedRuns()) Exclude(part.run);
   });
   one_chunk_each_ = shard.chunks().chunk_count() == objects_ + others;
 }

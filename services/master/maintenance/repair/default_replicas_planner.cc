@@ -43,8 +43,7 @@ std::optional<mlog::Command> DefaultReplicasPlanner::PlanShard(const Shard& shar
   while (!cursor_.done() && !HasWorkIn(shard, cursor_.table(), setting)) cursor_.SkipTable();
   if (cursor_.done()) return std::nullopt;
   const Table table = cursor_.table();
-  mlog::Command command;
-  command.set_shard(shard_.value());
+  mlog::Command command = CommandFor(shard_);
   mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
   op.set_default_replicas(setting.count);
   op.set_registry_version(registry.version());

@@ -211,9 +211,7 @@ bool RepairQueue::HasNeeds(NeedClass first, NeedClass last) const {
 void LossBreaker::OnDead(ServerIndex server, double capacity_share, SteadyTime silent_since,
                          SteadyTime now, std::string machine) {
   Forget(server);
-  const auto after =
-      std::upper_bound(silent_.begin(), silent_.end(), silent_since,
-                       [](SteadyTime time, const Silent& other) { return time < other.since; });
+  const auto after = std::ranges::upper_bound(silent_, silent_since, {}, &Silent::since);
   silent_.insert(after, {server, capacity_share, silent_since, std::move(machine)});
   if (ShouldOpen()) {
     open_until_ = now + limits_.hold;

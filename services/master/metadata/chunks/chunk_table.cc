@@ -380,7 +380,7 @@ ChunkCut::ChunkCut(const ChunkTable& table) : state_(table.state_), end_(table.s
 
 ChunkCut::~ChunkCut() { std::erase(state_->cuts, this); }
 
-bool ChunkCut::ReadNext(absl::FunctionRef<void(uint64_t, const ChunkRecord&)> read) {
+bool ChunkCut::ReadPage(absl::FunctionRef<void(uint64_t, const ChunkRecord&)> read) {
   uint64_t first = kept_.empty() ? end_ : kept_.begin()->first;
   state_->Visit({.begin = next_, .end = first, .coded = true},
                 [&first](uint64_t sequence, ChunkRecord&) {

@@ -213,11 +213,8 @@ class ChunkCut {
   ChunkCut(const ChunkCut&) = delete;
   ChunkCut& operator=(const ChunkCut&) = delete;
 
-  // fn(uint64_t sequence, const ChunkRecord&) for the chunks of the next page. False: there is none left.
-  template <typename Fn>
-  bool ReadPage(Fn&& fn) {
-    return ReadNext([&fn](uint64_t sequence, const ChunkRecord& record) { fn(sequence, record); });
-  }
+  // read(sequence, record) for the chunks of the next page. False: there is none left.
+  bool ReadPage(absl::FunctionRef<void(uint64_t, const ChunkRecord&)> read);
   // Of a chunk that ReadPage is visiting.
   std::optional<ChunkContent> ContentOf(uint64_t sequence) const;
   // The next bundle by first_parity; none if there is none left.
@@ -225,7 +222,6 @@ class ChunkCut {
 
  private:
   friend class ChunkTable;
-  bool ReadNext(absl::FunctionRef<void(uint64_t, const ChunkRecord&)> read);
 
   std::shared_ptr<ChunkTable::State> state_;
   uint64_t next_ = 0;  // the sequences [next_, end_) are still to be read

@@ -100,11 +100,7 @@ mlog::Doomed DoomedList::ToProto(const DoomedEntry& entry) {
   proto.set_key(entry.key);
   proto.set_generation(entry.generation.value());
   proto.set_size_bytes(entry.size_bytes);
-  for (const Run& run : entry.chunks) {
-    mlog::Run& out = *proto.add_chunks();
-    out.set_first_sequence(run.first);
-    out.set_count(run.count);
-  }
+  for (const Run& run : entry.chunks) *proto.add_chunks() = ToLogged(run);
   proto.set_removing(entry.removing);
   proto.set_undo(entry.undo);
   proto.set_replica_source(entry.replica_source);

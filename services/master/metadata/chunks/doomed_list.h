@@ -117,11 +117,7 @@ class DoomedList {
   static constexpr size_t kDueByMax = 1000;
 
   // Takes up to `handles_max` handles off due entries, earliest due first: fn(uint64_t sequence).
-  template <typename Fn>
-  void TakeDue(uint64_t now_ms, uint64_t handles_max, Fn&& fn) {
-    TakeDue(now_ms, handles_max, fn, [](const DoomedEntry&) { return uint64_t{0}; });
-  }
-  // The same, but first asks remaining_ms(const DoomedEntry&) about each entry that can be restored. If that is
+  // First asks remaining_ms(const DoomedEntry&) about each entry that can be restored. If that is
   // not 0, the entry is postponed by it, which counts as one handle.
   template <typename Fn, typename Remaining>
   void TakeDue(uint64_t now_ms, uint64_t handles_max, Fn&& fn, Remaining&& remaining_ms) {

@@ -9,6 +9,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/types/span.h"
 #include "common/types/ids.h"
+#include "protos/internal/master_log.pb.h"
 
 namespace ballast::master {
 
@@ -20,6 +21,13 @@ struct Run {
   friend bool operator==(const Run&, const Run&) = default;
 };
 using Runs = std::vector<Run>;
+
+inline v1::master_log::Run ToLogged(const Run& run) {
+  v1::master_log::Run logged;
+  logged.set_first_sequence(run.first);
+  logged.set_count(run.count);
+  return logged;
+}
 
 // Appends a run, extending the last one if it continues it. Requires: count > 0.
 inline void AppendRun(Runs& runs, Run run) {

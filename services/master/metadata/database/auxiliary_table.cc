@@ -8,18 +8,6 @@
 #include "protos/internal/master_log.pb.h"
 
 namespace ballast::master {
-namespace {
-
-ObjectRecord RecordOf(absl::string_view position, absl::string_view value) {
-  ObjectFacts facts;
-  facts.key = std::string(position);
-  facts.is_inline = true;
-  facts.inline_data = std::string(value);
-  facts.size_bytes = value.size();
-  return ObjectRecord(facts);
-}
-
-}  // namespace
 
 std::string OrderedBytes(uint64_t number) {
   std::string bytes;
@@ -34,11 +22,11 @@ uint64_t ReadOrdered(absl::string_view bytes) {
 }
 
 void AuxiliaryTable::Put(absl::string_view position, absl::string_view value) {
-  records_.Put(RecordOf(position, value));
+  records_.Put(InlineRecord(position, value));
 }
 
 void AuxiliaryTable::Insert(absl::string_view position, absl::string_view value) {
-  records_.Append(RecordOf(position, value));
+  records_.Append(InlineRecord(position, value));
 }
 
 void AuxiliaryTable::Scan(absl::string_view prefix, absl::string_view after, Visitor visit) const {

@@ -153,15 +153,24 @@ class EventLoader {
   std::unique_ptr<store::Cursor> index_cursor_;
 };
 
+// The fields that a v1::Event and a QueuedEvent share, without the metadata.
+template <typename From, typename To>
+void CopyEvent(const From& from, To& to) {
+  to.set_type(static_cast<decltype(to.type())>(from.type()));
+  to.set_subscription_id(from.subscription_id());
+  to.set_key(from.key());
+  to.set_unix_ms(from.unix_ms());
+  to.set_version_id(from.version_id());
+  to.set_generation(from.generation());
+  to.set_size_bytes(from.size_bytes());
+  to.set_crc32c(from.crc32c());
+  to.mutable_origin()->set_principal(from.origin().principal());
+  to.mutable_origin()->set_source_address(from.origin().source_address());
+  to.mutable_origin()->set_request_id(from.origin().request_id());
+}
+
 void CopyAddedEvent(const v1::Event& event, mlog::QueuedEvent& queued) {
-  queued.set_type(static_cast<mlog::EventType>(event.type()));
-  queued.set_subscription_id(event.subscription_id());
-  queued.set_key(event.key());
-  queued.set_unix_ms(event.unix_ms());
-  queued.set_version_id(event.version_id());
-  queued.set_generation(event.generation());
-  queued.set_size_bytes(event.size_bytes());
-  queued.set_crc32c(event.crc32c());
+  CopyEvent(event, queued);
   for (const v1::UserMetadata& entry : event.metadata()) {
     KeepEventMetadata(entry.name(), entry.value(), queued);
     if (entry.name() != kKeptIdEntry) continue;
@@ -169,10 +178,6 @@ void CopyAddedEvent(const v1::Event& event, mlog::QueuedEvent& queued) {
     kept.set_name(entry.name());
     kept.set_value(entry.value());
   }
-  mlog::EventOrigin& origin = *queued.mutable_origin();
-  origin.set_principal(event.origin().principal());
-  origin.set_source_address(event.origin().source_address());
-  origin.set_request_id(event.origin().request_id());
 }
 
 }  // namespace
@@ -180,23 +185,12 @@ void CopyAddedEvent(const v1::Event& event, mlog::QueuedEvent& queued) {
 void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event) {
   event.set_shard(shard.value());
   event.set_sequence(queued.sequence());
-  event.set_type(static_cast<v1::EventType>(queued.type()));
-  event.set_subscription_id(queued.subscription_id());
-  event.set_key(queued.key());
-  event.set_unix_ms(queued.unix_ms());
-  event.set_version_id(queued.version_id());
-  event.set_generation(queued.generation());
-  event.set_size_bytes(queued.size_bytes());
-  event.set_crc32c(queued.crc32c());
+  CopyEvent(queued, event);
   for (const mlog::QueuedEvent::Entry& entry : queued.metadata()) {
     v1::UserMetadata& copy = *event.add_metadata();
     copy.set_name(entry.name());
     copy.set_value(entry.value());
   }
-  v1::EventOrigin& origin = *event.mutable_origin();
-  origin.set_principal(queued.origin().principal());
-  origin.set_source_address(queued.origin().source_address());
-  origin.set_request_id(queued.origin().request_id());
 }
 
 void ReadEvents(const MasterMachine& machine, const v1::FetchEventsRequest& request,
@@ -266,9 +260,7 @@ std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,
     }
     op.set_target(request.target());
     if (!op.failed().empty()) op.set_error(request.error());
-    mlog::Command& command = commands.emplace_back();
-    command.set_shard(number);
-    *command.mutable_acknowledge_events() = std::move(op);
+    *commands.emplace_back(CommandFor(shard->id())).mutable_acknowledge_events() = std::move(op);
   }
   return commands;
 }
@@ -296,8 +288,7 @@ EventAddition PlanAddition(const MasterMachine& machine, const v1::AddEventsRequ
   for (auto& [id, indexes] : by_shard) {
     const Shard* const shard = machine.FindShard(id);
     if (shard == nullptr || !shard->serving()) continue;
-    mlog::Command& command = plan.commands.emplace_back();
-    command.set_shard(id.value());
+    mlog::Command& command = plan.commands.emplace_back(CommandFor(id));
     for (const uint32_t index : indexes) {
       mlog::QueuedEvent& queued = *command.mutable_add_events()->add_events();
       queued.set_target(request.target());

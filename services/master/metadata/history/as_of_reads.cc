@@ -105,8 +105,7 @@ absl::StatusOr<TableMoments> MomentsOf(const MasterMachine& machine, absl::strin
                                        const v1::AsOf& as_of) {
   absl::Status status;
   TableMoments moments(size_t{2} * machine.shard_count());
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine.ForEachServedShard([&](const Shard& shard) {
     const absl::StatusOr<Moment> moment = MomentOf(shard, prefix, as_of);
     status.Update(moment.status());
     moments[shard.objects().id()] = moments[shard.versions().records().id()] =
@@ -186,8 +185,7 @@ absl::Status FillDeleted(absl::string_view position, absl::string_view value,
 }
 
 void SumRetained(const MasterMachine& machine, v1::GetHistoryResponse& response) {
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine.ForEachServedShard([&](const Shard& shard) {
     for (const auto& [id, state] : shard.deleted().states()) {
       if (!state.retained()) continue;
       response.set_retained_entries(response.retained_entries() + state.restorable());
@@ -207,8 +205,7 @@ void ReadHistory(const MasterMachine& machine, const v1::GetHistoryRequest& requ
     response.add_buckets()->set_window_ms(default_window_ms);
   }
   std::vector<std::map<uint64_t, v1::GetHistoryResponse::SnapshotUsage>> snapshots(owners.size());
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine.ForEachServedShard([&](const Shard& shard) {
     const DeletedEntries::States& states = shard.deleted().states();
     // It is the same for all buckets of which the shard has neither rules nor deleted entries.
     std::optional<uint64_t> plain_from;
@@ -253,8 +250,8 @@ absl::AnyInvocable<absl::Status()> PlanDeletedPage(const MasterMachine& machine,
   const bool any_bucket = bucket == kUnbucketed;
   Readers readers;
   Deletions deletions{machine.shard_count(), {}};
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving() || (!any_bucket && !shard.deleted().HasRecords(bucket))) return;
+  machine.ForEachServedShard([&](const Shard& shard) {
+    if (!any_bucket && !shard.deleted().HasRecords(bucket)) return;
     const DeletedEntries::States& states = shard.deleted().states();
     for (auto it = any_bucket ? states.begin() : states.lower_bound(bucket);
          it != states.end() && (any_bucket || it->second.bucket() == bucket); ++it) {
@@ -304,8 +301,8 @@ v1::AsOf AsOfSnapshot(uint64_t id) {
 
 std::optional<v1::ForkSource> ForkSourceOf(const MasterMachine& machine, absl::string_view key) {
   const mlog::Fork* fork = nullptr;
-  machine.ForEachShard([&](const Shard& shard) {
-    if (fork == nullptr && shard.serving()) fork = shard.ForkOf(key);
+  machine.ForEachServedShard([&](const Shard& shard) {
+    if (fork == nullptr) fork = shard.ForkOf(key);
   });
   return fork == nullptr ? std::nullopt : std::optional(SourceOfFork(*fork));
 }
@@ -358,8 +355,8 @@ absl::StatusOr<PageReader> ForkListings::Plan(const MasterMachine& machine,
                                               const v1::ListObjectsRequest& request) {
   uint32_t shards = 0;
   uint64_t uncoverings = 0;
-  machine.ForEachShard([&](const Shard& shard) {
-    const mlog::Fork* const fork = shard.serving() ? shard.ForkOf(request.prefix()) : nullptr;
+  machine.ForEachServedShard([&](const Shard& shard) {
+    const mlog::Fork* const fork = shard.ForkOf(request.prefix());
     if (fork == nullptr) return;
     ++shards;
     uncoverings += fork->uncoverings();

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <ranges>
 
 #include "common/base/check.h"
 #include "common/types/limits.h"
@@ -36,8 +37,7 @@ Draft Draft::BoundTo(const mlog::Command::BeginWrite& binding) const {
 }
 
 bool Draft::Owns(uint64_t sequence) const {
-  const auto after = std::upper_bound(allocated_.begin(), allocated_.end(), sequence,
-                                      [](uint64_t s, const Run& run) { return s < run.first; });
+  const auto after = std::ranges::upper_bound(allocated_, sequence, {}, &Run::first);
   return after != allocated_.begin() && sequence < (after - 1)->end();
 }
 
@@ -46,9 +46,7 @@ uint64_t Draft::SequenceAt(uint64_t position) const {
     const auto it = pending_.find(static_cast<uint32_t>(position));
     return position > kChunksPerObjectMax || it == pending_.end() ? 0 : it->second;
   }
-  const auto after =
-      std::upper_bound(prefix_.begin(), prefix_.end(), position,
-                       [](uint64_t p, const PositionedRun& part) { return p < part.position; });
+  const auto after = std::ranges::upper_bound(prefix_, position, {}, &PositionedRun::position);
   const PositionedRun& part = *(after - 1);
   return part.run.first + (position - part.position);
 }
@@ -84,10 +82,7 @@ void Draft::ExtendPrefix(uint64_t sequence, const ChunkTable& table) {
 }
 
 Runs Draft::PrefixRuns() const {
-  Runs runs;
-  runs.reserve(prefix_.size());
-  for (const PositionedRun& part : prefix_) runs.push_back(part.run);
-  return runs;
+  return std::ranges::to<Runs>(std::views::transform(prefix_, &PositionedRun::run));
 }
 
 std::vector<Draft::PositionedRun> Draft::SealedRuns() const {
@@ -281,17 +276,13 @@ mlog::Draft DraftTable::ToProto(const Draft& draft) {
   proto.set_required_replicas(draft.required_replicas);
   proto.set_renewed_ms(draft.renewed_ms);
   proto.set_expiry_ms(draft.expiry_ms);
-  for (const Run& run : draft.allocated_) {
-    mlog::Run& out = *proto.add_allocated();
-    out.set_first_sequence(run.first);
-    out.set_count(run.count);
-  }
-  draft.ForEachSealedRun([&proto](const Draft::PositionedRun& part) {
+  for (const Run& run : draft.allocated_) *proto.add_allocated() = ToLogged(run);
+  for (const Draft::PositionedRun& part : draft.SealedRuns()) {
     mlog::Draft::Sealed& out = *proto.add_sealed();
     out.set_position(part.position);
     out.set_sequence(part.run.first);
     out.set_count(part.run.count);
-  });
+  }
   proto.set_upload_id(draft.upload.value());
   proto.set_part_number(draft.part_number);
   proto.set_finished(draft.finished());
@@ -327,15 +318,7 @@ bool DraftTable::Import(const mlog::Draft& proto, uint64_t allocated_mark, Chunk
       proto.storage_class() >= kStorageClasses) {
     return false;
   }
-  Draft fresh;
-  fresh.id = id;
-  fresh.key = proto.key();
-  fresh.wanted_replicas = proto.wanted_replicas();
-  fresh.replica_source = proto.replica_source();
-  fresh.storage_class = StorageClassNumbered(proto.storage_class());
-  fresh.required_replicas = proto.required_replicas();
-  fresh.renewed_ms = proto.renewed_ms();
-  fresh.expiry_ms = proto.expiry_ms();
+  Draft fresh = NewDraft(id, proto, proto.renewed_ms());
   fresh.upload = DraftId(proto.upload_id());
   fresh.part_number = proto.part_number();
   fresh.metadata = *CheckedMetadata(proto.metadata());

@@ -88,15 +88,11 @@ class Draft {
   // The prefix in object order.
   Runs PrefixRuns() const;
 
-  // fn(PositionedRun) for all sealed chunks, by position, as few runs as possible.
-  template <typename Fn>
-  void ForEachSealedRun(Fn&& fn) const {
-    for (const PositionedRun& part : SealedRuns()) fn(part);
-  }
+  // All sealed chunks, by position, in as few runs as possible.
+  std::vector<PositionedRun> SealedRuns() const;
 
  private:
   friend class DraftTable;
-  std::vector<PositionedRun> SealedRuns() const;
   void ExtendPrefix(uint64_t sequence, const ChunkTable& table);
 
   Runs allocated_;  // ascending
@@ -111,6 +107,21 @@ class Draft {
   uint64_t part_chunks_ = 0;
   uint64_t part_bytes_ = 0;
 };
+
+// `op` is a BeginWrite, a BeginUpload, or the draft of an image.
+template <typename Op>
+Draft NewDraft(DraftId id, const Op& op, uint64_t renewed_ms) {
+  Draft draft;
+  draft.id = id;
+  draft.key = op.key();
+  draft.wanted_replicas = op.wanted_replicas();
+  draft.replica_source = op.replica_source();
+  draft.storage_class = StorageClassNumbered(op.storage_class());
+  draft.required_replicas = op.required_replicas();
+  draft.renewed_ms = renewed_ms;
+  draft.expiry_ms = op.expiry_ms();
+  return draft;
+}
 
 // The drafts of one shard. Concurrency: none. Pointers stay valid until that draft is erased.
 // Spares own handles and expire like other drafts, but size, Find, ForEach and After omit them.

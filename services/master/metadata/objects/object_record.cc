@@ -238,6 +238,15 @@ absl::StatusOr<VersionLock> ChangedLock(VersionLock lock, const mlog::VersionOpt
   return lock;
 }
 
+ObjectRecord InlineRecord(absl::string_view position, absl::string_view value) {
+  ObjectFacts facts;
+  facts.key = std::string(position);
+  facts.is_inline = true;
+  facts.inline_data = std::string(value);
+  facts.size_bytes = value.size();
+  return ObjectRecord(facts);
+}
+
 void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   out.Clear();  // keeps its memory, as a cleared record would not
   out.mutable_key()->assign(record.key().data(), record.key().size());
@@ -262,10 +271,28 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   out.set_retain_until_unix_ms(lock.until_unix_ms);
   out.set_retain_until_clock_ms(lock.until_clock_ms);
   out.set_legal_hold(lock.legal_hold);
-  for (const Run& run : record.chunks()) {
-    mlog::Run& part = *out.add_chunks();
-    part.set_first_sequence(run.first);
-    part.set_count(run.count);
+  for (const Run& run : record.chunks()) *out.add_chunks() = ToLogged(run);
+}
+
+void ImportAttributes(const mlog::Object& object, ObjectFacts& facts) {
+  facts.generation = Generation(object.generation());
+  facts.size_bytes = object.size_bytes();
+  facts.crc32c = Crc32c{object.crc32c()};
+  facts.modified_unix_ms = object.modified_unix_ms();
+  facts.is_inline = object.is_inline();
+  facts.wanted_replicas = object.wanted_replicas();
+  facts.replica_source = object.replica_source();
+  facts.storage_class = StorageClassNumbered(object.storage_class());
+  facts.has_version_id = object.has_version_id();
+  facts.is_delete_marker = object.is_delete_marker();
+  facts.has_imported_time = object.has_imported_time();
+  facts.notes = object.notes();
+  facts.noncurrent_unix_ms = object.noncurrent_unix_ms();
+  facts.lock = {object.retention_mode(), object.legal_hold(), object.retain_until_unix_ms(),
+                object.retain_until_clock_ms()};
+  facts.chunks.clear();
+  for (const mlog::Run& run : object.chunks()) {
+    facts.chunks.push_back({run.first_sequence(), run.count()});
   }
 }
 
@@ -312,28 +339,10 @@ absl::StatusOr<ObjectRecord> ObjectCodec::Decode(absl::string_view position, boo
   }
   const absl::string_view key = in_history ? KeyOfVersionPosition(position) : position;
   facts_.key.assign(key.data(), key.size());
-  facts_.generation = Generation(proto_.generation());
-  facts_.size_bytes = proto_.size_bytes();
-  facts_.crc32c = Crc32c{proto_.crc32c()};
-  facts_.modified_unix_ms = proto_.modified_unix_ms();
-  facts_.is_inline = proto_.is_inline();
   facts_.omits_value = is_listing || LacksValue(proto_);
   facts_.inline_data.swap(*proto_.mutable_inline_data());
-  facts_.wanted_replicas = proto_.wanted_replicas();
-  facts_.replica_source = proto_.replica_source();
-  facts_.storage_class = StorageClassNumbered(proto_.storage_class());
-  facts_.has_version_id = proto_.has_version_id();
   facts_.in_history = in_history;
-  facts_.is_delete_marker = proto_.is_delete_marker();
-  facts_.has_imported_time = proto_.has_imported_time();
-  facts_.notes = proto_.notes();
-  facts_.noncurrent_unix_ms = proto_.noncurrent_unix_ms();
-  facts_.lock = {proto_.retention_mode(), proto_.legal_hold(), proto_.retain_until_unix_ms(),
-                 proto_.retain_until_clock_ms()};
-  facts_.chunks.clear();
-  for (const mlog::Run& run : proto_.chunks()) {
-    facts_.chunks.push_back({run.first_sequence(), run.count()});
-  }
+  ImportAttributes(proto_, facts_);
   facts_.metadata.resize(proto_.metadata_size());
   for (int i = 0; i < proto_.metadata_size(); ++i) {
     facts_.metadata[i].first = proto_.metadata(i).name();

@@ -226,8 +226,14 @@ class ObjectRecord {
   char* block_;
 };
 
+// A record that only maps a position to a value.
+ObjectRecord InlineRecord(absl::string_view position, absl::string_view value);
+
 // As in an image.
 void ExportObject(const ObjectRecord& record, mlog::Object& out);
+// The reverse, without key, value, metadata and `in_history`. Checks nothing, and reuses the memory of `facts`.
+void ImportAttributes(const mlog::Object& object, ObjectFacts& facts);
+
 // As ObjectRecord::value_lost.
 bool LacksValue(const v1::master_log::Object& object);
 

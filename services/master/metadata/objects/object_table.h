@@ -63,9 +63,8 @@ class ObjectTable {
 
   // fn(const ObjectRecord&) -> bool, in key order, for keys > `after` that start with `prefix`,
   // until fn returns false. A record of a database lives only during that call.
-  template <typename Fn>
-  void Scan(absl::string_view prefix, absl::string_view after, Fn&& fn) const {
-    CheckReadable(TryScan(prefix, after, [&fn](const ObjectRecord& record) { return fn(record); }));
+  void Scan(absl::string_view prefix, absl::string_view after, Visitor fn) const {
+    CheckReadable(TryScan(prefix, after, fn));
   }
   // The same for callers that can go on if the database is damaged.
   absl::Status TryScan(absl::string_view prefix, absl::string_view after, Visitor fn) const {
@@ -125,14 +124,7 @@ class ObjectCut {
   ObjectCut& operator=(const ObjectCut&) = delete;
 
   // fn(const ObjectRecord&) -> bool for the next objects, until it returns false. True: that was all.
-  template <typename Fn>
-  bool Read(Fn&& fn) {
-    const absl::StatusOr<bool> all =
-        TryRead([&fn](const ObjectRecord& record) { return fn(record); });
-    CheckReadable(all.status());
-    return *all;
-  }
-  // The same for callers that can go on if the database is damaged.
+  // Fails if the database is damaged.
   absl::StatusOr<bool> TryRead(ObjectTable::Visitor fn);
   // True if a salvage may have taken something from the database that it had for this cut.
   bool outdated() const;

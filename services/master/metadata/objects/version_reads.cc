@@ -113,8 +113,7 @@ void AddChunkTotals(const Shard& shard, v1::UsageTotals& totals) {
 
 std::vector<const ObjectTable*> ServedTables(const MasterMachine& machine) {
   std::vector<const ObjectTable*> tables;
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine.ForEachServedShard([&](const Shard& shard) {
     tables.push_back(&shard.objects());
     if (shard.versions().records().size() > 0) tables.push_back(&shard.versions().records());
   });
@@ -168,8 +167,7 @@ std::vector<v1::BucketUsage> UsageOf(const MasterMachine& machine,
       if (const auto sum = sums.find(bucket); sum != sums.end()) add_one(usage, sum->second);
     }
   };
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine.ForEachServedShard([&](const Shard& shard) {
     add(shard.objects(), [](const TableUsage& objects, v1::BucketUsage& sum) {
       sum.set_objects(sum.objects() + objects.records);
       sum.set_object_bytes(sum.object_bytes() + objects.bytes);
@@ -194,8 +192,7 @@ std::vector<v1::BucketUsage> UsageOf(const MasterMachine& machine,
 
 v1::UsageTotals TotalUsage(const MasterMachine& machine) {
   v1::UsageTotals totals;
-  machine.ForEachShard([&totals](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine.ForEachServedShard([&totals](const Shard& shard) {
     totals.set_shards(totals.shards() + 1);
     AddRecordTotals(shard, totals);
     AddChunkTotals(shard, totals);

@@ -260,9 +260,7 @@ mlog::Result Shard::PutInline(const mlog::Command& command, uint64_t now_ms) {
   }
   absl::StatusOr<MetadataList> metadata = CheckedMetadata(op.metadata());
   if (!metadata.ok()) return Refusal(metadata.status());
-  if (!Matches(op)) {
-    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
-  }
+  if (!Matches(op)) return GenerationMismatch();
   ObjectFacts facts;
   facts.key = op.key();
   facts.size_bytes = op.value().size();
@@ -380,9 +378,7 @@ mlog::Result Shard::SkipHandles(ChunkHandle seen) {
 
 bool Shard::IsQuarantined(uint64_t sequence) const {
   if (sequence > quarantined_below_) return false;
-  const auto run = std::partition_point(
-      quarantine_exempt_.begin(), quarantine_exempt_.end(),
-      [sequence](const Run& exempt) { return exempt.first + exempt.count <= sequence; });
+  const auto run = std::ranges::upper_bound(quarantine_exempt_, sequence, {}, &Run::end);
   return run == quarantine_exempt_.end() || sequence < run->first;
 }
 

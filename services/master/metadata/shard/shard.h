@@ -115,6 +115,12 @@ class Shard {
   const VersionTable& versions() const { return versions_; }
   // The version or delete marker with this id; without one, the key's newest entry. Null if there is none.
   const ObjectRecord* FindEntry(absl::string_view key, std::optional<uint64_t> version_id) const;
+  // The key's object or version of this generation. Null if there is none.
+  const ObjectRecord* FindGeneration(absl::string_view key, Generation generation) const {
+    const ObjectRecord* const object = objects_.Find(key);
+    if (object != nullptr && object->generation() == generation) return object;
+    return versions_.Find(key, generation);
+  }
   // Whether the lock clock has yet to reach the end of some retention.
   bool AwaitsRetention(uint64_t now_ms) const {
     return now_ms + lock_clock_offset_ms_ < retained_until_clock_ms_;
@@ -445,6 +451,7 @@ class Shard {
   }
   // The draft if chunks may be written into it: it is no upload and no finished part. Null if not.
   Draft* FindWriting(uint64_t draft_id);
+  static mlog::Result GenerationMismatch();
   static mlog::Result DraftEnded();
   static mlog::Result TooManyDrafts();
   bool CanAllocate(uint64_t count) const;

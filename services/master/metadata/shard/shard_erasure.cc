@@ -56,8 +56,7 @@ mlog::Result Shard::ReserveHandles(const mlog::Command::ReserveHandles& op) {
     return Refusal(v1::REASON_OVERLOADED, "too many conversions are in progress in this shard");
   }
   mlog::Result result;
-  result.mutable_allocated()->set_first_sequence(allocated_mark_ + 1);
-  result.mutable_allocated()->set_count(op.count());
+  *result.mutable_allocated() = ToLogged(Run{allocated_mark_ + 1, op.count()});
   reserved_[allocated_mark_ + 1] = allocated_mark_ + 1 + op.count();
   allocated_mark_ += op.count();
   return result;

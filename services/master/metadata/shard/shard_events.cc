@@ -258,8 +258,7 @@ void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse&
                       uint64_t limit_bytes, uint64_t now_ms) {
   std::map<std::string, EventBacklog> backlogs;
   std::map<std::string, EventLoss> losses;
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
+  machine.ForEachServedShard([&](const Shard& shard) {
     for (const auto& [target, queue] : shard.events().queues()) {
       AddEvents(queue.events.size(), queue.bytes,
                 EventQueues::Parse(queue.events.begin()->second).unix_ms(), /*all_failing=*/false,

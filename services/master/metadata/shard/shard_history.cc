@@ -119,8 +119,7 @@ mlog::Result Shard::RestoreDeleted(const mlog::Command& command, uint64_t now_ms
   const mlog::RestoreDeleted& op = command.restore_deleted();
   absl::StatusOr<Restorable> found = FindRestorable(op);
   if (!found.ok()) return Refusal(found.status());
-  if (!Matches(op))
-    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
+  if (!Matches(op)) return GenerationMismatch();
   std::optional<ObjectFacts>& entry = found->entry;
   if (!entry.has_value()) {
     mlog::Result result;

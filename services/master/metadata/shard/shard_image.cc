@@ -37,22 +37,15 @@ bool HasReservedHandle(const mlog::Draft& draft, const std::map<uint64_t, uint64
   });
 }
 
-bool ImportVersionFacts(const mlog::Object& proto, bool in_history, ObjectFacts& facts) {
-  facts.has_version_id = proto.has_version_id();
-  facts.in_history = in_history;
-  facts.is_delete_marker = proto.is_delete_marker();
-  facts.has_imported_time = proto.has_imported_time();
-  facts.notes = proto.notes();
+bool IsValidVersion(const ObjectFacts& facts) {
   if (!facts.notes.empty() && !mlog::EntryNotes().ParseFromString(facts.notes)) return false;
-  facts.noncurrent_unix_ms = proto.noncurrent_unix_ms();
-  facts.lock = {proto.retention_mode(), proto.legal_hold(), proto.retain_until_unix_ms(),
-                proto.retain_until_clock_ms()};
   if (!mlog::RetentionMode_IsValid(facts.lock.mode) ||
       !mlog::LegalHold_IsValid(facts.lock.legal_hold) || facts.lock.until_unix_ms >= kUnixMsEnd) {
     return false;
   }
-  if (!facts.is_delete_marker) return in_history == (facts.noncurrent_unix_ms != 0);
-  return in_history && proto.is_inline() && proto.size_bytes() == 0 && facts.lock == VersionLock{};
+  if (!facts.is_delete_marker) return facts.in_history == (facts.noncurrent_unix_ms != 0);
+  return facts.in_history && facts.is_inline && facts.size_bytes == 0 &&
+         facts.lock == VersionLock{};
 }
 
 }  // namespace
@@ -172,26 +165,18 @@ class Shard::Importer {
       return false;
     }
     ObjectFacts& facts = last_;
-    facts.chunks.clear();
     facts.key = proto.key();
-    facts.generation = Generation(proto.generation());
-    facts.size_bytes = proto.size_bytes();
-    facts.crc32c = Crc32c{proto.crc32c()};
-    facts.modified_unix_ms = proto.modified_unix_ms();
-    facts.is_inline = proto.is_inline();
     facts.inline_data = proto.inline_data();
     facts.omits_value = LacksValue(proto);
-    facts.wanted_replicas = proto.wanted_replicas();
-    facts.replica_source = proto.replica_source();
-    facts.storage_class = StorageClassNumbered(proto.storage_class());
-    uint64_t count = 0;
-    for (const mlog::Run& run : proto.chunks()) {
-      if (run.count() == 0 || run.count() > kChunksPerObjectMax - count) return false;
-      count += run.count();
-      facts.chunks.push_back({run.first_sequence(), run.count()});
-    }
     facts.metadata = *std::move(metadata);
-    if (!ImportVersionFacts(proto, in_history, facts)) return false;
+    facts.in_history = in_history;
+    ImportAttributes(proto, facts);
+    uint64_t count = 0;
+    for (const Run& run : facts.chunks) {
+      if (run.count == 0 || run.count > kChunksPerObjectMax - count) return false;
+      count += run.count;
+    }
+    if (!IsValidVersion(facts)) return false;
     if (!facts.is_inline) {
       chunked_.emplace_back(facts.size_bytes, facts.chunks.size());
       runs_.insert(runs_.end(), facts.chunks.begin(), facts.chunks.end());

@@ -32,33 +32,11 @@ ObjectCut::Encoder ImageEncoderOf(TableKind kind) {
       };
 }
 
-ObjectTable TableOfPieces(const ReceivedPieces& pieces) {
-  ObjectTable table;
-  for (const auto& piece : pieces) AppendReceived(table, *piece);
-  return table;
-}
-
-uint64_t BytesOfPieces(const ReceivedPieces& pieces) {
-  uint64_t bytes = 0;
-  for (const auto& piece : pieces) bytes += piece->size();
-  return bytes;
-}
-
 }  // namespace
 
 void AppendReceived(ObjectTable& received, absl::string_view piece) {
-  ObjectFacts facts;
-  facts.key = absl::StrFormat("%016x", received.size());
-  facts.is_inline = true;
-  facts.inline_data = std::string(piece);
-  facts.size_bytes = piece.size();
-  received.Append(ObjectRecord(facts));
+  received.Append(InlineRecord(absl::StrFormat("%016x", received.size()), piece));
 }
-
-ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const ChunkTable& chunks,
-                         ImageWriter tail, const ReceivedPieces& received)
-    : ShardPieces(std::move(head), objects, {}, chunks, std::move(tail), TableOfPieces(received),
-                  BytesOfPieces(received)) {}
 
 ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const ObjectTable& versions,
                          const ChunkTable& chunks, ImageWriter tail, const ObjectTable& received,

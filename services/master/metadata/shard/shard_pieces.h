@@ -21,10 +21,7 @@ namespace ballast::master {
 inline constexpr uint32_t kShardImageFormat = 1;
 inline constexpr uint32_t kShardCheckpointFormat = 2;
 
-// What a shard that comes from another group has received of its image so far.
-using ReceivedPieces = std::vector<std::shared_ptr<const std::string>>;
-
-// Adds a piece to a table of such pieces, as the inline value of a record.
+// Adds a piece of the image that comes from another group to a table, as the inline value of a record.
 void AppendReceived(ObjectTable& received, absl::string_view piece);
 
 // A shard's image as it was when this was made (protos/internal/master_log.proto: ImageRecord), in pieces, while the
@@ -32,8 +29,6 @@ void AppendReceived(ObjectTable& received, absl::string_view piece);
 class ShardPieces : public ImagePieces {
  public:
   // `head` and `tail`: the records before and behind these.
-  ShardPieces(ImageWriter head, const ObjectTable& objects, const ChunkTable& chunks,
-              ImageWriter tail, const ReceivedPieces& received);
   ShardPieces(ImageWriter head, const ObjectTable& objects, const ObjectTable& versions,
               const ChunkTable& chunks, ImageWriter tail, const ObjectTable& received,
               uint64_t received_bytes, const ObjectTable& auxiliary = {});

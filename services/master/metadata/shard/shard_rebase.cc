@@ -48,9 +48,7 @@ void SetExemptions(mlog::ShardHeader& header, const std::map<uint64_t, uint64_t>
   header.clear_quarantine_exempt();
   const auto exempt = [&header](uint64_t first, uint64_t end) {
     if (first >= end || header.quarantine_exempt_size() == Shard::kExemptRunsMax) return;
-    mlog::Run& run = *header.add_quarantine_exempt();
-    run.set_first_sequence(first);
-    run.set_count(end - first);
+    *header.add_quarantine_exempt() = ToLogged(Run{first, end - first});
   };
   auto gap = kept.begin();
   uint64_t next = 0;

@@ -279,16 +279,10 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
   header.set_last_session(last_session_);
   header.set_last_generation(last_generation_);
   header.set_quarantined_below(quarantined_below_);
-  for (const Run& run : quarantine_exempt_) {
-    mlog::Run& exempt = *header.add_quarantine_exempt();
-    exempt.set_first_sequence(run.first);
-    exempt.set_count(run.count);
-  }
+  for (const Run& run : quarantine_exempt_) *header.add_quarantine_exempt() = ToLogged(run);
   header.set_fence_base(fence_base_);
   for (const auto& [first, end] : reserved_) {
-    mlog::Run& run = *header.add_reserved();
-    run.set_first_sequence(first);
-    run.set_count(end - first);
+    *header.add_reserved() = ToLogged(Run{first, end - first});
   }
   header.set_lock_clock_offset_ms(lock_clock_offset_ms_);
   header.set_retained_until_clock_ms(retained_until_clock_ms_);

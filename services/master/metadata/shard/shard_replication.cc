@@ -322,9 +322,7 @@ bool Shard::FindUndelivered(absl::string_view key, const mlog::TargetState& targ
 
 bool Shard::SetReceipt(absl::string_view key, Generation generation, uint64_t target,
                        const mlog::EntryNotes::Receipt* receipt) {
-  const ObjectRecord* entry = objects_.Find(key);
-  if (entry == nullptr || entry->generation() != generation)
-    entry = versions_.Find(key, generation);
+  const ObjectRecord* const entry = FindGeneration(key, generation);
   if (entry == nullptr) return false;
   mlog::EntryNotes notes = NotesOf(*entry);
   const mlog::EntryNotes::Receipt* const known = FindReceipt(notes, target);
@@ -353,9 +351,7 @@ bool Shard::SetReceipt(absl::string_view key, Generation generation, uint64_t ta
 }
 
 void Shard::NoteRepair(const Acknowledged& done, Generation generation, uint64_t target) {
-  const ObjectRecord* entry = objects_.Find(done.key());
-  if (entry == nullptr || entry->generation() != generation)
-    entry = versions_.Find(done.key(), generation);
+  const ObjectRecord* const entry = FindGeneration(done.key(), generation);
   if (entry == nullptr) return;
   mlog::EntryNotes notes = NotesOf(*entry);
   auto& receipts = *notes.mutable_receipts();

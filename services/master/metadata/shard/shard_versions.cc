@@ -355,9 +355,7 @@ mlog::Result Shard::Delete(const mlog::Command& command, uint64_t now_ms) {
   const ObjectRecord* const target = TargetOf(op.key(), options);
   const bool adds_marker = AddsMarker(command);
   if (target == nullptr && !(adds_marker && op.mark_missing())) return NoSuchObject();
-  if (!Matches(op, target)) {
-    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
-  }
+  if (!Matches(op, target)) return GenerationMismatch();
   if (command.has_version() && target != nullptr && !MeetsExpiry(*target, options)) {
     return Refusal(v1::REASON_GENERATION_MISMATCH, "the expiry condition does not hold");
   }
@@ -519,9 +517,7 @@ mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {
   if (object == nullptr || object->is_delete_marker()) {
     return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object");
   }
-  if (!Matches(op, object)) {
-    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
-  }
+  if (!Matches(op, object)) return GenerationMismatch();
   const mlog::BucketRules* const rules = RulesOf(op.key());
   const bool immutable = object->version_id() != 0 || object->in_history() ||
                          object->lock() != VersionLock{} ||

@@ -21,21 +21,6 @@ namespace ballast::master {
 
 namespace {
 
-// `op` is a BeginWrite or a BeginUpload.
-template <typename Op>
-Draft NewDraft(DraftId id, const Op& op, uint64_t now_ms) {
-  Draft draft;
-  draft.id = id;
-  draft.key = op.key();
-  draft.wanted_replicas = op.wanted_replicas();
-  draft.replica_source = op.replica_source();
-  draft.storage_class = StorageClassNumbered(op.storage_class());
-  draft.required_replicas = op.required_replicas();
-  draft.renewed_ms = now_ms;
-  draft.expiry_ms = op.expiry_ms();
-  return draft;
-}
-
 mlog::Result DescribeDraft(const Draft& draft) {
   mlog::Result result;
   result.set_draft_id(draft.id.value());
@@ -59,9 +44,9 @@ void SetDraftRule(DraftId whole, const ReplicaRule& rule, DraftTable& drafts, Ch
     draft.replica_source = rule.source;
     draft.wanted_replicas = rule.wanted;
     draft.required_replicas = std::min(draft.required_replicas, rule.wanted);
-    draft.ForEachSealedRun([&](const Draft::PositionedRun& sealed) {
+    for (const Draft::PositionedRun& sealed : draft.SealedRuns()) {
       chunks.SetWanted(sealed.run.first, sealed.run.end(), rule.wanted);
-    });
+    }
   };
   update(*drafts.Find(whole));
   drafts.ForEachPart(whole, 0, [&](const Draft& part) {
@@ -87,6 +72,10 @@ std::vector<const Draft*> DraftsNamedBy(const mlog::Command::FollowDefaultReplic
 
 }  // namespace
 
+mlog::Result Shard::GenerationMismatch() {
+  return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
+}
+
 mlog::Result Shard::DraftEnded() {
   return Refusal(v1::REASON_DRAFT_ENDED, "the write or upload was finished, aborted or expired");
 }
@@ -103,14 +92,11 @@ Draft* Shard::FindWriting(uint64_t draft_id) {
 bool Shard::CanAllocate(uint64_t count) const { return allocated_mark_ + count < kViewBit; }
 
 mlog::Run Shard::AllocateFor(Draft& draft, uint64_t count) {
-  mlog::Run out;
-  if (count == 0) return out;
+  if (count == 0) return {};
   const Run run{allocated_mark_ + 1, count};
   allocated_mark_ += count;
   drafts_.Allocate(draft, run);
-  out.set_first_sequence(run.first);
-  out.set_count(run.count);
-  return out;
+  return ToLogged(run);
 }
 
 mlog::Result Shard::BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now_ms) {
@@ -295,7 +281,7 @@ mlog::Result Shard::Commit(const mlog::Command& command, uint64_t now_ms) {
   if (!metadata.ok()) return Refusal(metadata.status());
   if (!Matches(op)) {
     EndDraft(id, /*keep_chunks=*/false);
-    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
+    return GenerationMismatch();
   }
   ObjectFacts facts;
   facts.key = op.key();
@@ -419,9 +405,9 @@ void Shard::EndDraft(DraftId id, bool keep_chunks) {
   CHECK(draft != nullptr);
   if (draft->is_upload()) EndParts(id);
   if (!keep_chunks) {
-    draft->ForEachSealedRun([this](const Draft::PositionedRun& part) {
+    for (const Draft::PositionedRun& part : draft->SealedRuns()) {
       for (uint64_t i = 0; i < part.run.count; ++i) EraseChunk(part.run.first + i);
-    });
+    }
   }
   drafts_.Erase(id);
 }
@@ -492,9 +478,7 @@ mlog::Result Shard::CommitUpload(const Draft& upload, const mlog::Command& comma
     facts.crc32c = ConcatCrc32c(facts.crc32c, part->prefix_crc32c(), part->prefix_bytes());
     facts.size_bytes += part->prefix_bytes();
   }
-  if (!Matches(op)) {
-    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
-  }
+  if (!Matches(op)) return GenerationMismatch();
   facts.key = op.key();
   facts.modified_unix_ms = op.modified_unix_ms();
   facts.wanted_replicas = upload.wanted_replicas;

@@ -64,7 +64,7 @@ TEST_F(DatabaseCutTest, ChangesCostBoundedMemory) {
   do {
     ChangeAll();
     EXPECT_LT(cut.kept_records(), 200u);
-  } while (!cut.Read([this](const ObjectRecord& record) { return Collect(record); }));
+  } while (!cut.TryRead([this](const ObjectRecord& record) { return Collect(record); }).value());
   EXPECT_EQ(read_, expected_);
 }
 

@@ -101,13 +101,13 @@ TEST(FrozenTest, NothingOfAFrozenShardIsGarbage) {
   mlog::Command abort = m.Next();
   abort.mutable_abort_write()->set_draft_id(gone);
   m.Apply(abort);
-  ASSERT_TRUE(m.machine.IsProvableGarbage(m.Handle(3)));
+  ASSERT_TRUE(m.IsProvableGarbage(m.Handle(3)));
   ASSERT_THAT(m.Apply(Configuration(2, {0})), Succeeded());
   for (uint64_t sequence = 0; sequence < 6; ++sequence) {
-    EXPECT_FALSE(m.machine.IsProvableGarbage(m.Handle(sequence))) << sequence;
+    EXPECT_FALSE(m.IsProvableGarbage(m.Handle(sequence))) << sequence;
   }
   ASSERT_THAT(m.Apply(Configuration(3, {1})), Succeeded());
-  EXPECT_TRUE(m.machine.IsProvableGarbage(m.Handle(3)));
+  EXPECT_TRUE(m.IsProvableGarbage(m.Handle(3)));
 }
 
 TEST(FrozenTest, WhatComesBackIsAsItWas) {

@@ -78,6 +78,17 @@ class TestMachine {
     return Apply(Configuration(machine, machine.config_version().value() + 1, owners, cancelled));
   }
 
+  // The garbage rules of the handle's shard; false if it is not served.
+  bool IsReferenced(ChunkHandle handle) const { return IsServedAnd(&Shard::IsReferenced, handle); }
+  bool IsAllocated(ChunkHandle handle) const { return IsServedAnd(&Shard::IsAllocated, handle); }
+  bool IsProvableGarbage(ChunkHandle handle) const {
+    return IsServedAnd(&Shard::IsProvableGarbage, handle);
+  }
+  bool IsServedAnd(bool (Shard::*rule)(uint64_t) const, ChunkHandle handle) const {
+    const absl::StatusOr<const Shard*> served = machine.Serving(handle.shard());
+    return served.ok() && ((*served)->*rule)(handle.sequence());
+  }
+
   uint64_t OpenSession(uint32_t shard = 0) {
     mlog::Command command;
     command.set_shard(shard);

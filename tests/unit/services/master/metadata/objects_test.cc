@@ -131,7 +131,7 @@ TEST(ObjectsTest, AReplacedGenerationStaysReadableUntilItsRemovalIsLogged) {
   m.Apply(RemoveDoomed(100));
   EXPECT_OK(read());
   m.now_ms += 1;
-  EXPECT_TRUE(m.machine.IsReferenced(m.Handle(1))) << "due is not yet removed";
+  EXPECT_TRUE(m.IsReferenced(m.Handle(1))) << "due is not yet removed";
   m.Apply(RemoveDoomed(2));
   EXPECT_THAT(read(), HasReason(v1::REASON_GENERATION_GONE));
   EXPECT_EQ(m.shard().chunks().size(), 1u) << "bounded by handles_max";
@@ -139,7 +139,7 @@ TEST(ObjectsTest, AReplacedGenerationStaysReadableUntilItsRemovalIsLogged) {
   EXPECT_THAT(read(), HasReason(v1::REASON_GENERATION_GONE));
   EXPECT_EQ(m.shard().chunks().size(), 0u);
   EXPECT_EQ(m.shard().doomed().size(), 0u);
-  EXPECT_TRUE(m.machine.IsProvableGarbage(m.Handle(1)));
+  EXPECT_TRUE(m.IsProvableGarbage(m.Handle(1)));
 }
 
 TEST(ObjectsTest, AShorterGracePeriodCountsForWhatIsDoomedAlready) {
@@ -175,11 +175,11 @@ TEST(ObjectsTest, DeleteAndOverwriteDoomChunksOnce) {
   EXPECT_EQ(m.shard().doomed().handle_count(), 1u);
   m.Delete("k");
   EXPECT_EQ(m.shard().doomed().handle_count(), 2u);
-  EXPECT_TRUE(m.machine.IsReferenced(m.Handle(1)));
-  EXPECT_TRUE(m.machine.IsReferenced(m.Handle(2)));
-  EXPECT_FALSE(m.machine.IsReferenced(m.Handle(3)));
-  EXPECT_FALSE(m.machine.IsAllocated(m.Handle(3)));
-  EXPECT_FALSE(m.machine.IsProvableGarbage(m.Handle(3)));
+  EXPECT_TRUE(m.IsReferenced(m.Handle(1)));
+  EXPECT_TRUE(m.IsReferenced(m.Handle(2)));
+  EXPECT_FALSE(m.IsReferenced(m.Handle(3)));
+  EXPECT_FALSE(m.IsAllocated(m.Handle(3)));
+  EXPECT_FALSE(m.IsProvableGarbage(m.Handle(3)));
 }
 
 TEST(ObjectsTest, AGenerationThatNeverWasIsNotFound) {

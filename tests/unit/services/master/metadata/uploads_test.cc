@@ -89,7 +89,7 @@ class UploadsTest : public ::testing::Test {
     });
     return ids;
   }
-  bool IsGarbage(uint64_t sequence) { return m_.machine.IsProvableGarbage(m_.Handle(sequence)); }
+  bool IsGarbage(uint64_t sequence) { return m_.IsProvableGarbage(m_.Handle(sequence)); }
 
   TestMachine m_;
 };

@@ -61,13 +61,13 @@ TEST(WritesTest, ADraftsHandlesAreReferencedUntilItEnds) {
   TestMachine m;
   const uint64_t draft = m.Begin("k", 2).draft_id();
   ASSERT_THAT(m.Seal(draft, {{1, 0, 100, 5}}), Succeeded());
-  EXPECT_TRUE(m.machine.IsReferenced(m.Handle(1)));
-  EXPECT_TRUE(m.machine.IsReferenced(m.Handle(2)));
+  EXPECT_TRUE(m.IsReferenced(m.Handle(1)));
+  EXPECT_TRUE(m.IsReferenced(m.Handle(2)));
   mlog::Command abort = m.Next();
   abort.mutable_abort_write()->set_draft_id(draft);
   EXPECT_THAT(m.Apply(abort), Succeeded());
-  EXPECT_TRUE(m.machine.IsProvableGarbage(m.Handle(1)));
-  EXPECT_TRUE(m.machine.IsProvableGarbage(m.Handle(2)));
+  EXPECT_TRUE(m.IsProvableGarbage(m.Handle(1)));
+  EXPECT_TRUE(m.IsProvableGarbage(m.Handle(2)));
   EXPECT_EQ(m.shard().chunks().size(), 0u);
   mlog::Command again = m.Next();
   again.mutable_abort_write()->set_draft_id(draft);
@@ -81,7 +81,7 @@ TEST(WritesTest, AReplacedHandleBecomesGarbageWithTheCommit) {
   const std::vector<Chunk> chunks = {{1, 0, 100, 5}, {3, 1, 50, 6}};
   ASSERT_THAT(m.Seal(draft, chunks), Succeeded());
   ASSERT_THAT(m.Apply(m.CommitCommand("k", draft, chunks)), Succeeded());
-  EXPECT_TRUE(m.machine.IsProvableGarbage(m.Handle(2)));
+  EXPECT_TRUE(m.IsProvableGarbage(m.Handle(2)));
   EXPECT_THAT((*m.machine.FindObject("k"))->chunks(), ElementsAre(ChunkRun{1, 1}, ChunkRun{3, 1}));
 }
 
@@ -211,7 +211,7 @@ TEST(WritesTest, AFailedPreconditionEndsTheDraftAndFreesItsChunks) {
   mlog::Command commit = m.CommitCommand("k", draft, chunks);
   commit.mutable_commit()->set_if_generation_match(0);
   EXPECT_THAT(m.Apply(commit), RefusedFor(v1::REASON_GENERATION_MISMATCH));
-  EXPECT_TRUE(m.machine.IsProvableGarbage(m.Handle(chunks[0].sequence)));
+  EXPECT_TRUE(m.IsProvableGarbage(m.Handle(chunks[0].sequence)));
   EXPECT_EQ(m.shard().chunks().size(), 0u);
   EXPECT_THAT(m.Apply(m.CommitCommand("k", draft, chunks)), RefusedFor(v1::REASON_DRAFT_ENDED));
   EXPECT_EQ((*m.machine.FindObject("k"))->inline_data(), "there");
@@ -239,7 +239,7 @@ TEST(WritesTest, OnlyAnUnrenewedDraftExpires) {
   EXPECT_THAT(m.shard().drafts().Due(m.now_ms, 10), ElementsAre(DraftId(draft)));
   m.Apply(ExpireDraft(draft));
   EXPECT_THAT(m.Apply(m.CommitCommand("k", draft, chunks)), RefusedFor(v1::REASON_DRAFT_ENDED));
-  EXPECT_TRUE(m.machine.IsProvableGarbage(m.Handle(1)));
+  EXPECT_TRUE(m.IsProvableGarbage(m.Handle(1)));
 }
 
 TEST(WritesTest, ARetriedBeginGivesTheSameHandles) {
@@ -346,7 +346,7 @@ class SkipHandlesTest : public ::testing::Test {
     EXPECT_THAT(m_.Apply(abort), Succeeded());
     return begun.allocated().first_sequence();
   }
-  bool IsGarbage(uint64_t sequence) { return m_.machine.IsProvableGarbage(m_.Handle(sequence)); }
+  bool IsGarbage(uint64_t sequence) { return m_.IsProvableGarbage(m_.Handle(sequence)); }
 
   TestMachine m_;
 };

@@ -65,9 +65,11 @@ class ShardReceiverTest : public ObjectWorld, ShardPeers, Clock {
   void FetchShard(GroupId, const v1::FetchShardRequest& request,
                   Done<v1::FetchShardResponse> done) override {
     executor_->Post([this, request, done = std::move(done)]() mutable {
-      auto response = leader().sender.FetchShard(request);
-      images_ += response.ok() && request.fetch() == 0 ? 1 : 0;
-      done(std::move(response));
+      leader().sender.FetchShard(request,
+                                 [this, request, done = std::move(done)](auto piece) mutable {
+                                   images_ += piece.ok() && request.fetch() == 0 ? 1 : 0;
+                                   done(std::move(piece));
+                                 });
     });
   }
   void FetchCommands(GroupId, const v1::FetchCommandsRequest& request,

@@ -41,7 +41,8 @@ class ShardSenderTest : public ObjectWorld {
     v1::FetchShardRequest fetch;
     fetch.set_config_version(2);
     fetch.set_feature_level(log_.state().feature_level_proposed);
-    const auto image = leader().sender.FetchShard(fetch);
+    absl::StatusOr<v1::FetchShardResponse> image = absl::UnknownError("no response");
+    leader().sender.FetchShard(fetch, [&](const auto& response) { image = response; });
     if (!image.ok()) return image.status();
     for (const mlog::Command& command : commands) {
       EXPECT_THAT(command.has_put_inline() ? Apply(command) : Propose(command), Succeeded());

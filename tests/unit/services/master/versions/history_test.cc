@@ -129,8 +129,8 @@ TEST_F(HistoryTest, ChunksOfANoncurrentVersionStayUntilItIsDeleted) {
   EXPECT_EQ(machine.FindChunks("b/k", Generation(old), {}, 10)->size(), 2u);
   Remove(old);
   Apply(collect);
-  EXPECT_TRUE(machine.IsProvableGarbage(Handle(1)));
-  EXPECT_TRUE(machine.IsReferenced(Handle(3)));
+  EXPECT_TRUE(IsProvableGarbage(Handle(1)));
+  EXPECT_TRUE(IsReferenced(Handle(3)));
 }
 
 TEST_F(HistoryTest, VersionsOutliveTheRulesOfTheirBucket) {
