@@ -25,6 +25,35 @@ ShardctlClientOptions PublisherClientOptions(std::string cluster_id,
   return options;
 }
 
+using MasterList = std::map<uint32_t, std::string>;
+constexpr size_t kListedMastersMax = 5;
+
+MasterList MastersToList(const v1::GetMembersResponse& members, const MasterList& listed) {
+  MasterList masters;
+  for (const v1::GroupMember& member : members.members()) {
+    if (member.voter()) masters[member.node_id()] = member.address();
+  }
+  const auto pad = [&masters](uint32_t node, const std::string& address) {
+    if (masters.size() % 2 == 0 && masters.size() < kListedMastersMax &&
+        absl::c_none_of(masters, [&](const auto& master) { return master.second == address; })) {
+      masters.emplace(node, address);
+    }
+  };
+  for (const v1::GroupMember& member : members.members()) pad(member.node_id(), member.address());
+  for (const auto& [node, address] : listed) pad(node, address);
+  if (masters.size() % 2 == 0) {
+    auto omitted = absl::c_find_if(masters, [&](const auto& master) {
+      return master.first != members.node_id() && !listed.contains(master.first);
+    });
+    if (omitted == masters.end()) {
+      omitted = absl::c_find_if(
+          masters, [&](const auto& master) { return master.first != members.node_id(); });
+    }
+    if (omitted != masters.end()) masters.erase(omitted);
+  }
+  return masters;
+}
+
 }  // namespace
 
 GroupPublisher::GroupPublisher(std::string cluster_id, std::vector<std::string> controllers)
@@ -82,39 +111,6 @@ absl::Status GroupPublisher::Publish(const v1::GetMembersResponse& members) {
   const std::optional<v1::JoinRequest> join = PlanPublication(members, cluster);
   return join.has_value() ? controller_.Join(*join).status() : absl::OkStatus();
 }
-
-namespace {
-
-using MasterList = std::map<uint32_t, std::string>;
-constexpr size_t kListedMastersMax = 5;
-
-MasterList MastersToList(const v1::GetMembersResponse& members, const MasterList& listed) {
-  MasterList masters;
-  for (const v1::GroupMember& member : members.members()) {
-    if (member.voter()) masters[member.node_id()] = member.address();
-  }
-  const auto pad = [&masters](uint32_t node, const std::string& address) {
-    if (masters.size() % 2 == 0 && masters.size() < kListedMastersMax &&
-        absl::c_none_of(masters, [&](const auto& master) { return master.second == address; })) {
-      masters.emplace(node, address);
-    }
-  };
-  for (const v1::GroupMember& member : members.members()) pad(member.node_id(), member.address());
-  for (const auto& [node, address] : listed) pad(node, address);
-  if (masters.size() % 2 == 0) {
-    auto omitted = absl::c_find_if(masters, [&](const auto& master) {
-      return master.first != members.node_id() && !listed.contains(master.first);
-    });
-    if (omitted == masters.end()) {
-      omitted = absl::c_find_if(
-          masters, [&](const auto& master) { return master.first != members.node_id(); });
-    }
-    if (omitted != masters.end()) masters.erase(omitted);
-  }
-  return masters;
-}
-
-}  // namespace
 
 std::optional<v1::JoinRequest> PlanPublication(const v1::GetMembersResponse& members,
                                                const v1::QueryResponse& cluster) {

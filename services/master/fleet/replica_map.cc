@@ -34,6 +34,23 @@ ReplicaFacts FactsIn(const ChunkRecord& record, uint8_t flags) {
   return {record.length_bytes(), record.crc32c().value, (flags & ChunkRecord::kCorrupt) != 0};
 }
 
+constexpr uint64_t kEndOfSequences = ChunkHandle::kSequenceMax + 1;
+// Any report, and any list that is emptied.
+constexpr int64_t kReportWork = 32;
+
+absl::Status CheckReplica(const v1::ReplicaReport& replica, ShardId shard) {
+  const ChunkHandle handle(replica.handle());
+  if (handle.shard() != shard || handle.sequence() == 0) {
+    return InvalidArgument(
+        absl::StrCat("report of shard ", shard.value(), " holds the handle ", handle.ToString()));
+  }
+  if (replica.length_bytes() > kChunkBytesMax) {
+    return InvalidArgument(
+        absl::StrCat("replica ", handle.ToString(), " is ", replica.length_bytes(), " bytes long"));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void ReplicaMap::UpdateRecord(ChunkHandle handle, absl::FunctionRef<void(ChunkRecord&)> change) {
@@ -384,27 +401,6 @@ void ReplicaMap::ForEachSpecial(ChunkHandle handle, ServerIndex server,
 }
 
 // The stages of lists: what reports make of them, and what is asked for.
-
-namespace {
-
-constexpr uint64_t kEndOfSequences = ChunkHandle::kSequenceMax + 1;
-// Any report, and any list that is emptied.
-constexpr int64_t kReportWork = 32;
-
-absl::Status CheckReplica(const v1::ReplicaReport& replica, ShardId shard) {
-  const ChunkHandle handle(replica.handle());
-  if (handle.shard() != shard || handle.sequence() == 0) {
-    return InvalidArgument(
-        absl::StrCat("report of shard ", shard.value(), " holds the handle ", handle.ToString()));
-  }
-  if (replica.length_bytes() > kChunkBytesMax) {
-    return InvalidArgument(
-        absl::StrCat("replica ", handle.ToString(), " is ", replica.length_bytes(), " bytes long"));
-  }
-  return absl::OkStatus();
-}
-
-}  // namespace
 
 ReplicaMap::Scope ReplicaMap::ScopeOf(ServerIndex server, ShardId shard, int64_t& work,
                                       SteadyTime now) {

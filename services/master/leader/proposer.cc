@@ -65,6 +65,12 @@ void FitToLevel(FeatureLevel level, mlog::Command& command) {
   }
 }
 
+struct Gathering {
+  ProposedResults results;
+  size_t missing = 0;
+  absl::AnyInvocable<void(ProposedResults)> done;
+};
+
 }  // namespace
 
 void Proposer::Attach(ReplicatedLog* log) {
@@ -218,16 +224,6 @@ void Proposer::Send(mlog::Entry entry, std::vector<Done> callbacks) {
     }
   });
 }
-
-namespace {
-
-struct Gathering {
-  ProposedResults results;
-  size_t missing = 0;
-  absl::AnyInvocable<void(ProposedResults)> done;
-};
-
-}  // namespace
 
 void ProposeAll(Proposer& proposer, std::vector<mlog::Command> commands,
                 absl::AnyInvocable<void(ProposedResults)> done) {

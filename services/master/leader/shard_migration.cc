@@ -37,6 +37,17 @@ absl::Status CheckReceiverLevel(Leader& leader, FeatureLevel receiver) {
                                 ": upgrade and start all of its members"));
 }
 
+// Shards whose state is being fetched from one group. With four, clients of both groups get a third less
+// done, and the slowest operation takes twice as long (./dev bench shards).
+constexpr int kAtOnce = 1;
+// The sender stops serving when so few commands are missing, or when it never gets so few.
+constexpr uint64_t kFewCommands = 32;
+constexpr int kRoundsMax = 8;  // each has the commands that came during the one before
+// Doubled with every failure in a row: each new beginning costs the sender an image.
+constexpr absl::Duration kRetryAfter = absl::Milliseconds(50);
+constexpr int kRetryDoublingsMax = 5;
+constexpr absl::Duration kRestMax = absl::Seconds(1);
+
 }  // namespace
 
 ShardSender::ShardSender(Leader& leader, size_t piece_bytes)
@@ -267,21 +278,6 @@ ShardSender::Sent ShardSender::SentOf(ShardId shard) const {
   const auto it = fetches_.find(shard);
   return it == fetches_.end() ? Sent() : Sent{it->second.sent_bytes, it->second.image_bytes};
 }
-
-namespace {
-
-// Shards whose state is being fetched from one group. With four, clients of both groups get a third less
-// done, and the slowest operation takes twice as long (./dev bench shards).
-constexpr int kAtOnce = 1;
-// The sender stops serving when so few commands are missing, or when it never gets so few.
-constexpr uint64_t kFewCommands = 32;
-constexpr int kRoundsMax = 8;  // each has the commands that came during the one before
-// Doubled with every failure in a row: each new beginning costs the sender an image.
-constexpr absl::Duration kRetryAfter = absl::Milliseconds(50);
-constexpr int kRetryDoublingsMax = 5;
-constexpr absl::Duration kRestMax = absl::Seconds(1);
-
-}  // namespace
 
 ShardReceiver::ShardReceiver(Leader& leader, ShardPeers* peers)
     : leader_(leader), peers_(peers), step_(leader.executor(), [this] { Step(); }) {}

@@ -22,6 +22,8 @@ const TrimSet* TrimsOf(const ChunkCatalog& catalog, ShardId shard) {
   return trims == nullptr || trims->empty() ? nullptr : trims;
 }
 
+constexpr size_t kReplicasPerTurn = 16;
+
 }  // namespace
 
 void LocationPlanner::Note(absl::Span<const ChunkHandle> handles) {
@@ -228,12 +230,6 @@ std::vector<LocationChange> LocationPlanner::Step(ReplicaMap& replicas, ChunkCat
                 changes.end());
   return changes;
 }
-
-namespace {
-
-constexpr size_t kReplicasPerTurn = 16;
-
-}  // namespace
 
 void GarbagePlanner::BeginRound(const ReplicaMap& replicas) {
   ChunkHandle from;

@@ -27,6 +27,10 @@ constexpr uint64_t kReplayedChangesMax = 100'000;
 constexpr uint64_t kSalvageRetryMs = 60'000;
 constexpr uint64_t kSalvageRestFactor = 20;  // an attempt blocks all requests
 
+// So many followers count as one changed record. With 256 shards, a start then replays the creation
+// of less than 3,000 versioned buckets.
+constexpr uint64_t kFollowersPerChange = 16;
+
 }  // namespace
 
 void MasterMachine::UseTables(std::shared_ptr<store::TableDirectory> directory) {
@@ -178,14 +182,6 @@ void MasterMachine::PlanPendingPrefetch(absl::string_view key, std::vector<Prefe
 }
 
 // Keeping one copy of the bucket rules for all shards.
-
-namespace {
-
-// So many followers count as one changed record. With 256 shards, a start then replays the creation
-// of less than 3,000 versioned buckets.
-constexpr uint64_t kFollowersPerChange = 16;
-
-}  // namespace
 
 std::vector<RuleTable*> MasterMachine::SharingTables() {
   std::vector<RuleTable*> tables;

@@ -52,6 +52,31 @@ BundleTable::Counts SumMemberBytes(MachineCatalog& catalog) {
   return sum;
 }
 
+constexpr absl::Duration kBundleDrainTimeout = absl::Minutes(1);
+constexpr size_t kLostBundlesPerTick = 16;
+
+bool IsLostMember(const ChunkStatus& piece) {
+  return piece.stripe->is_member() && piece.present() == 0 && !piece.rebuildable();
+}
+
+// Whether a member's replicas survive as many lost zones as its bundle does.
+bool ReplicasAreSpread(const ClusterView& view, const ChunkStatus& member, uint32_t replicas) {
+  std::set<absl::string_view> own;
+  std::set<absl::string_view> all;
+  for (const StripeStatus::Holder& holder : member.stripe->holders) {
+    if (!holder.replica.counts || holder.replica.draining) continue;
+    const absl::string_view zone = view.Find(holder.replica.server)->zone;
+    all.insert(zone);
+    if (holder.index == member.stripe->index) own.insert(zone);
+  }
+  const ErasureProfile profile = member.stripe->layout.profile;
+  const uint32_t survived =
+      profile.parity /
+      std::max(view.FragmentsPerDomain(profile.fragments(), member.storage_class), 1u);
+  return own.size() >= std::min<size_t>({all.size(), view.HomeZones(member.storage_class), replicas,
+                                         survived + 1});
+}
+
 }  // namespace
 
 // Of the disks that accept data.
@@ -404,35 +429,6 @@ void BundleLoop::Describe(v1::ProtectionState& state, std::set<ShardId>& unfinis
     }
   }
 }
-
-namespace {
-
-constexpr absl::Duration kBundleDrainTimeout = absl::Minutes(1);
-constexpr size_t kLostBundlesPerTick = 16;
-
-bool IsLostMember(const ChunkStatus& piece) {
-  return piece.stripe->is_member() && piece.present() == 0 && !piece.rebuildable();
-}
-
-// Whether a member's replicas survive as many lost zones as its bundle does.
-bool ReplicasAreSpread(const ClusterView& view, const ChunkStatus& member, uint32_t replicas) {
-  std::set<absl::string_view> own;
-  std::set<absl::string_view> all;
-  for (const StripeStatus::Holder& holder : member.stripe->holders) {
-    if (!holder.replica.counts || holder.replica.draining) continue;
-    const absl::string_view zone = view.Find(holder.replica.server)->zone;
-    all.insert(zone);
-    if (holder.index == member.stripe->index) own.insert(zone);
-  }
-  const ErasureProfile profile = member.stripe->layout.profile;
-  const uint32_t survived =
-      profile.parity /
-      std::max(view.FragmentsPerDomain(profile.fragments(), member.storage_class), 1u);
-  return own.size() >= std::min<size_t>({all.size(), view.HomeZones(member.storage_class), replicas,
-                                         survived + 1});
-}
-
-}  // namespace
 
 void BundleDrainer::Begin(ChunkHandle handle) {
   const std::optional<Bundle> bundle = leader_.bundles.Find(handle);

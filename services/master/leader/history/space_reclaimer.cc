@@ -61,6 +61,16 @@ bool IsDeleted(const DoomedList& doomed, uint64_t sequence) {
   });
 }
 
+constexpr absl::Duration kEstimateAgeMin = absl::Seconds(1);
+constexpr absl::Duration kEstimateAgeMax = absl::Minutes(1);  // deleted chunks move too
+// Until the disks have reported the effect of a step: with certainty, and usually.
+constexpr absl::Duration kHeadroomStepPause = absl::Seconds(10);
+constexpr absl::Duration kExhaustedStepPause = absl::Seconds(2);
+// With so many deletes in flight on a disk, its share of the last step is yet to be freed.
+constexpr size_t kBackloggedDeletes = 1000;
+// Much shorter than a writer waits for space.
+constexpr absl::Duration kExhaustedWaitMax = absl::Seconds(5);
+
 }  // namespace
 
 void SpaceReclaimer::Reclaim(uint64_t bytes) {
@@ -243,20 +253,6 @@ bool SpaceReclaimer::InProgress() const {
   };
   return logging_ || recent(last_progress_) || recent(blocked_by_promises_);
 }
-
-namespace {
-
-constexpr absl::Duration kEstimateAgeMin = absl::Seconds(1);
-constexpr absl::Duration kEstimateAgeMax = absl::Minutes(1);  // deleted chunks move too
-// Until the disks have reported the effect of a step: with certainty, and usually.
-constexpr absl::Duration kHeadroomStepPause = absl::Seconds(10);
-constexpr absl::Duration kExhaustedStepPause = absl::Seconds(2);
-// With so many deletes in flight on a disk, its share of the last step is yet to be freed.
-constexpr size_t kBackloggedDeletes = 1000;
-// Much shorter than a writer waits for space.
-constexpr absl::Duration kExhaustedWaitMax = absl::Seconds(5);
-
-}  // namespace
 
 void HeadroomKeeper::Refresh() {
   const SteadyTime now = leader_.Now();

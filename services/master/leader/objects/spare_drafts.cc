@@ -31,6 +31,32 @@ mlog::Result BegunWithSpare(const Draft& spare, const mlog::Command::BeginWrite&
   return result;
 }
 
+// A writer seals each chunk as soon as its replicas are stored. Until then, a move would disturb it.
+constexpr absl::Duration kSealedWithin = absl::Minutes(2);
+constexpr absl::Duration kEvacuationInterval = absl::Seconds(1);
+
+std::map<ChunkHandle, std::vector<ReplicaMap::Special>> UnsealedChunks(const ReplicaMap& replicas,
+                                                                       const Shard& shard,
+                                                                       const Draft& draft) {
+  std::map<ChunkHandle, std::vector<ReplicaMap::Special>> chunks;
+  for (const Run& run : draft.allocated()) {
+    const auto visit = [&](const ReplicaMap::Special& replica) {
+      if (replica.handle > ChunkHandle(shard.id(), run.end() - 1)) return false;
+      if (!shard.chunks().GetChunk(replica.handle.sequence()).has_value()) {
+        chunks[replica.handle].push_back(replica);
+      }
+      return true;
+    };
+    replicas.ForEachSpecial(ChunkHandle(shard.id(), run.first), ServerIndex(), visit);
+  }
+  return chunks;
+}
+
+// The quarantine then protects the chunks as well, and shows them.
+bool IsSpareQuarantined(const Shard& shard, const Draft& spare) {
+  return shard.IsQuarantined(spare.allocated().front().first);
+}
+
 }  // namespace
 
 std::optional<mlog::Result> SpareDrafts::TryBegin(const v1::BeginWriteRequest& request,
@@ -128,36 +154,6 @@ void PlanQuarantineOfSpares(const MasterMachine& machine, std::vector<mlog::Comm
   // First, because the other commands remove the evidence by which a new leader would try again.
   commands.insert(commands.begin(), skips.begin(), skips.end());
 }
-
-namespace {
-
-// A writer seals each chunk as soon as its replicas are stored. Until then, a move would disturb it.
-constexpr absl::Duration kSealedWithin = absl::Minutes(2);
-constexpr absl::Duration kEvacuationInterval = absl::Seconds(1);
-
-std::map<ChunkHandle, std::vector<ReplicaMap::Special>> UnsealedChunks(const ReplicaMap& replicas,
-                                                                       const Shard& shard,
-                                                                       const Draft& draft) {
-  std::map<ChunkHandle, std::vector<ReplicaMap::Special>> chunks;
-  for (const Run& run : draft.allocated()) {
-    const auto visit = [&](const ReplicaMap::Special& replica) {
-      if (replica.handle > ChunkHandle(shard.id(), run.end() - 1)) return false;
-      if (!shard.chunks().GetChunk(replica.handle.sequence()).has_value()) {
-        chunks[replica.handle].push_back(replica);
-      }
-      return true;
-    };
-    replicas.ForEachSpecial(ChunkHandle(shard.id(), run.first), ServerIndex(), visit);
-  }
-  return chunks;
-}
-
-// The quarantine then protects the chunks as well, and shows them.
-bool IsSpareQuarantined(const Shard& shard, const Draft& spare) {
-  return shard.IsQuarantined(spare.allocated().front().first);
-}
-
-}  // namespace
 
 bool InheritedSpares::Retain(const Shard& shard, const Draft& draft) {
   if (draft.spare() ? IsSpareQuarantined(shard, draft) : !MayPredateCopy(shard, draft))

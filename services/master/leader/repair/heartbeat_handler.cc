@@ -81,6 +81,16 @@ ServerReport ReportOf(const v1::Heartbeat& heartbeat, const std::string& address
   return report;
 }
 
+// What reading or copying 64 MiB may take on a busy server with a slow disk.
+constexpr absl::Duration kWholeChunk = absl::Seconds(60);
+constexpr size_t kWaitingMax = 4096;
+constexpr size_t kCommandsPerReply = 1024;
+
+constexpr size_t kReplicatesMax = 64;  // under way at one server; CopyLimits has the usual one
+constexpr size_t kDeletesMax = 2000;
+constexpr size_t kKeepsMax = 1000;
+constexpr size_t kLabelsMax = 1000;
+
 }  // namespace
 
 HeartbeatHandler::HeartbeatHandler(Leader& leader, std::string cluster_id)
@@ -420,20 +430,6 @@ void HeartbeatHandler::CloseAll(const absl::Status& status) {
     CloseStream(streams_.begin()->first, status);
   }
 }
-
-namespace {
-
-// What reading or copying 64 MiB may take on a busy server with a slow disk.
-constexpr absl::Duration kWholeChunk = absl::Seconds(60);
-constexpr size_t kWaitingMax = 4096;
-constexpr size_t kCommandsPerReply = 1024;
-
-constexpr size_t kReplicatesMax = 64;  // under way at one server; CopyLimits has the usual one
-constexpr size_t kDeletesMax = 2000;
-constexpr size_t kKeepsMax = 1000;
-constexpr size_t kLabelsMax = 1000;
-
-}  // namespace
 
 uint64_t CommandSender::Replicate(ServerIndex target, ChunkHandle handle,
                                   v1::Command::Replicate order) {

@@ -49,6 +49,10 @@ std::optional<mlog::Command> PlanDraftReplicas(const Shard& shard, const v1::Reg
   return command;
 }
 
+constexpr size_t kSweepVisitsMax = 1024;
+constexpr size_t kLostDeletionsMax = 256;  // in flight
+constexpr absl::Duration kSweepPause = absl::Milliseconds(2);
+
 }  // namespace
 
 void DefaultReplicasLoop::Tick() {
@@ -94,14 +98,6 @@ void DefaultReplicasLoop::Tick() {
                                Tick();
                              }));
 }
-
-namespace {
-
-constexpr size_t kSweepVisitsMax = 1024;
-constexpr size_t kLostDeletionsMax = 256;  // in flight
-constexpr absl::Duration kSweepPause = absl::Milliseconds(2);
-
-}  // namespace
 
 ExpendableLoop::ExpendableLoop(Leader& leader)
     : leader_(leader), sweep_(leader.executor(), [this] { Sweep(); }) {}

@@ -87,6 +87,16 @@ size_t AddNotedObject(const BundleFinder::World& world, const Shard& shard, absl
   return object->chunk_count();
 }
 
+constexpr double kRequestRateSeconds = 5;  // of the moving average
+constexpr double kIdleRequestsPerSecond = 2;
+// The reads, writes and deletes of one bundle, as client requests.
+constexpr double kRequestsPerBundle = 8;
+// From this share of the store's speed on, clients get the longest pauses.
+constexpr double kBusyLoad = 0.3;
+constexpr double kPausePerBundleBatchMax = 15;
+constexpr absl::Duration kBundleBatchTime = absl::Milliseconds(250);
+constexpr absl::Duration kBundleBatchTimeMax = absl::Seconds(1);  // what takes longer is waiting
+
 }  // namespace
 
 void BundleFinder::NoteObject(ShardId shard, absl::string_view key, Generation generation) {
@@ -195,20 +205,6 @@ void BundleFinder::ScanChunks(const World& world, const Shard& shard, size_t& vi
   });
   if (visits_left > 0) scan_.reset();
 }
-
-namespace {
-
-constexpr double kRequestRateSeconds = 5;  // of the moving average
-constexpr double kIdleRequestsPerSecond = 2;
-// The reads, writes and deletes of one bundle, as client requests.
-constexpr double kRequestsPerBundle = 8;
-// From this share of the store's speed on, clients get the longest pauses.
-constexpr double kBusyLoad = 0.3;
-constexpr double kPausePerBundleBatchMax = 15;
-constexpr absl::Duration kBundleBatchTime = absl::Milliseconds(250);
-constexpr absl::Duration kBundleBatchTimeMax = absl::Seconds(1);  // what takes longer is waiting
-
-}  // namespace
 
 void BundlePace::OnRequests(uint64_t count, SteadyTime next_by) {
   uncounted_ += count;

@@ -36,6 +36,15 @@ std::vector<uint32_t> LengthsOfPooled(const std::vector<Chunk>& chunks) {
   return lengths;
 }
 
+constexpr size_t kRoutineInARowMax = 3;
+
+size_t CountUnusual(DrainReason reason) {
+  return reason == DrainReason::kRefill || reason == DrainReason::kDeadMembers ? 0 : 1;
+}
+
+constexpr uint64_t kTightPaddingOneIn = 8;
+constexpr uint64_t kTightPaddingBytes = 256;  // for each member
+
 }  // namespace
 
 // What the members of a bundle have in common.
@@ -311,16 +320,6 @@ uint64_t BundlePlanner::UnplannedBytes(SteadyTime now) const {
   return bytes;
 }
 
-namespace {
-
-constexpr size_t kRoutineInARowMax = 3;
-
-size_t CountUnusual(DrainReason reason) {
-  return reason == DrainReason::kRefill || reason == DrainReason::kDeadMembers ? 0 : 1;
-}
-
-}  // namespace
-
 void BundleDrainQueue::Add(const Drain& drain) {
   const auto [entry, is_new] = all_.try_emplace(drain.bundle, drain);
   Drain& queued = entry->second;
@@ -374,13 +373,6 @@ std::optional<BundleDrainQueue::Drain> BundleDrainQueue::FirstDue(
   }
   return std::nullopt;
 }
-
-namespace {
-
-constexpr uint64_t kTightPaddingOneIn = 8;
-constexpr uint64_t kTightPaddingBytes = 256;  // for each member
-
-}  // namespace
 
 bool IsTight(absl::Span<const uint32_t> lengths, ErasureProfile profile) {
   if (lengths.size() != profile.data) return false;

@@ -49,6 +49,9 @@ uint32_t WantedNow(const Shard& shard, const ServerDirectory& directory, Replica
       .For(source, logged);
 }
 
+// A visit is the work for one object or stripe.
+constexpr size_t kRecordsPerVisit = 8;
+
 }  // namespace
 
 bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max,
@@ -255,13 +258,6 @@ void CopyCensus::Add(const Strength& strength, uint64_t objects) {
   if (strength.below_wanted)
     result_.set_objects_below_wanted(result_.objects_below_wanted() + objects);
 }
-
-namespace {
-
-// A visit is the work for one object or stripe.
-constexpr size_t kRecordsPerVisit = 8;
-
-}  // namespace
 
 ChunkTally::ChunkTally(const Shard& shard, const ServerDirectory& directory,
                        const ProtectionPolicy& policy)

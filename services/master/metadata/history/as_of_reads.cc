@@ -66,6 +66,21 @@ absl::StatusOr<ListPage> ListInMemory(const MasterMachine& machine, const ListQu
   return page;
 }
 
+constexpr size_t kForksWithRangesMax = 16;
+
+v1::ForkSource SourceOfFork(const mlog::Fork& fork) {
+  v1::ForkSource source;
+  source.set_parent(fork.parent());
+  source.set_snapshot_id(fork.snapshot_id());
+  return source;
+}
+
+v1::AsOf AsOfSnapshot(uint64_t id) {
+  v1::AsOf as_of;
+  as_of.set_snapshot_id(id);
+  return as_of;
+}
+
 }  // namespace
 
 absl::StatusOr<const ObjectRecord*> FindAsOf(const MasterMachine& machine, absl::string_view key,
@@ -279,25 +294,6 @@ absl::AnyInvocable<absl::Status()> PlanDeletedPage(const MasterMachine& machine,
     return absl::OkStatus();
   };
 }
-
-namespace {
-
-constexpr size_t kForksWithRangesMax = 16;
-
-v1::ForkSource SourceOfFork(const mlog::Fork& fork) {
-  v1::ForkSource source;
-  source.set_parent(fork.parent());
-  source.set_snapshot_id(fork.snapshot_id());
-  return source;
-}
-
-v1::AsOf AsOfSnapshot(uint64_t id) {
-  v1::AsOf as_of;
-  as_of.set_snapshot_id(id);
-  return as_of;
-}
-
-}  // namespace
 
 std::optional<v1::ForkSource> ForkSourceOf(const MasterMachine& machine, absl::string_view key) {
   const mlog::Fork* fork = nullptr;

@@ -23,6 +23,26 @@ namespace {
 
 constexpr size_t kPositionSuffixBytes = 1 + sizeof(uint64_t);
 
+absl::Status CheckRetentionEnded(const VersionLock& lock, LockTime now, bool bypass_governance) {
+  const bool governance = lock.mode == mlog::RETENTION_MODE_GOVERNANCE;
+  const bool date_passed = now.unix_ms >= lock.until_unix_ms;
+  const uint64_t clock_ms = now.clock_ms + now.downtime_ms;
+  if ((date_passed && clock_ms >= lock.until_clock_ms) || (governance && bypass_governance)) {
+    return absl::OkStatus();
+  }
+  std::string text = absl::StrCat(
+      "the version is under ", governance ? "governance" : "compliance", " retention until ",
+      absl::FormatTime("%Y-%m-%dT%H:%M:%SZ",
+                       absl::FromUnixMillis(static_cast<int64_t>(lock.until_unix_ms)),
+                       absl::UTCTimeZone()));
+  if (date_passed) {
+    absl::StrAppend(&text, " and for ", (lock.until_clock_ms - clock_ms + 999) / 1000,
+                    " more seconds, because downtime counts only with a trusted clock; "
+                    "see 'ballast clock'");
+  }
+  return MakeError(v1::REASON_OBJECT_LOCKED, text);
+}
+
 }  // namespace
 
 std::string VersionPosition(absl::string_view key, Generation generation) {
@@ -187,30 +207,6 @@ ObjectFacts ObjectRecord::ToFacts() const {
           .notes = std::string(notes()),
           .storage_class = storage_class()};
 }
-
-namespace {
-
-absl::Status CheckRetentionEnded(const VersionLock& lock, LockTime now, bool bypass_governance) {
-  const bool governance = lock.mode == mlog::RETENTION_MODE_GOVERNANCE;
-  const bool date_passed = now.unix_ms >= lock.until_unix_ms;
-  const uint64_t clock_ms = now.clock_ms + now.downtime_ms;
-  if ((date_passed && clock_ms >= lock.until_clock_ms) || (governance && bypass_governance)) {
-    return absl::OkStatus();
-  }
-  std::string text = absl::StrCat(
-      "the version is under ", governance ? "governance" : "compliance", " retention until ",
-      absl::FormatTime("%Y-%m-%dT%H:%M:%SZ",
-                       absl::FromUnixMillis(static_cast<int64_t>(lock.until_unix_ms)),
-                       absl::UTCTimeZone()));
-  if (date_passed) {
-    absl::StrAppend(&text, " and for ", (lock.until_clock_ms - clock_ms + 999) / 1000,
-                    " more seconds, because downtime counts only with a trusted clock; "
-                    "see 'ballast clock'");
-  }
-  return MakeError(v1::REASON_OBJECT_LOCKED, text);
-}
-
-}  // namespace
 
 absl::Status CheckUnlocked(const VersionLock& lock, LockTime now, bool bypass_governance) {
   if (lock.legal_hold == mlog::LEGAL_HOLD_ON) {

@@ -80,6 +80,19 @@ void FillNotes(const mlog::EntryNotes& notes, v1::ObjectInfo& info) {
   }
 }
 
+absl::string_view KeptValueIn(const MetadataList& metadata) {
+  for (const auto& [name, value] : metadata) {
+    if (name == kKeptIdEntry) return value;
+  }
+  return "";
+}
+
+uint64_t KeptIdOr(const MetadataList& metadata, uint64_t generation) {
+  const absl::string_view value = KeptValueIn(metadata);
+  const uint64_t id = ParseVersionId(value.substr(0, value.find(' '))).value_or(0);
+  return IsKeptId(id) ? id : generation;
+}
+
 }  // namespace
 
 absl::Status CheckLock(const v1::ObjectLock& lock) {
@@ -198,23 +211,6 @@ void FillVersionInfo(const ObjectRecord& object, v1::ObjectInfo& info) {
   retention.set_mode(static_cast<v1::RetentionMode>(lock.mode));
   retention.set_until_unix_ms(lock.until_unix_ms);
 }
-
-namespace {
-
-absl::string_view KeptValueIn(const MetadataList& metadata) {
-  for (const auto& [name, value] : metadata) {
-    if (name == kKeptIdEntry) return value;
-  }
-  return "";
-}
-
-uint64_t KeptIdOr(const MetadataList& metadata, uint64_t generation) {
-  const absl::string_view value = KeptValueIn(metadata);
-  const uint64_t id = ParseVersionId(value.substr(0, value.find(' '))).value_or(0);
-  return IsKeptId(id) ? id : generation;
-}
-
-}  // namespace
 
 // Without an imported time the entry means nothing, so a client that copies metadata copies no id.
 uint64_t PublicIdOf(const ObjectRecord& entry) {

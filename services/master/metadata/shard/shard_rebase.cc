@@ -112,6 +112,19 @@ void MarkIfLifecycleClock(mlog::ImageRecord& record) {
   object.set_crc32c(ComputeCrc32c(object.inline_data()).value);
 }
 
+v1::master_log::ImageRecord NewRestoreRecord(uint64_t generation, absl::Time now) {
+  v1::master_log::ImageRecord record;
+  auto& object = *record.mutable_object();
+  object.set_key(std::string(kRestoreRecordKey));
+  object.set_generation(generation);
+  object.set_modified_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(now)));
+  object.set_is_inline(true);
+  object.set_inline_data(RestoreRecordText(now, /*unconfirmed=*/true));
+  object.set_size_bytes(object.inline_data().size());
+  object.set_crc32c(ComputeCrc32c(object.inline_data()).value);
+  return record;
+}
+
 }  // namespace
 
 std::string VersionLabel(absl::string_view key, uint64_t version_id) {
@@ -195,23 +208,6 @@ absl::StatusOr<std::string> RebaseRecoveredImage(std::string image, absl::Time n
   if (state != mlog::SHARD_STATE_OWNED && state != mlog::SHARD_STATE_LEAVING) return image;
   return RebaseShard(image, {.now = now}, IsReplacedByRestore);
 }
-
-namespace {
-
-v1::master_log::ImageRecord NewRestoreRecord(uint64_t generation, absl::Time now) {
-  v1::master_log::ImageRecord record;
-  auto& object = *record.mutable_object();
-  object.set_key(std::string(kRestoreRecordKey));
-  object.set_generation(generation);
-  object.set_modified_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(now)));
-  object.set_is_inline(true);
-  object.set_inline_data(RestoreRecordText(now, /*unconfirmed=*/true));
-  object.set_size_bytes(object.inline_data().size());
-  object.set_crc32c(ComputeCrc32c(object.inline_data()).value);
-  return record;
-}
-
-}  // namespace
 
 absl::StatusOr<std::string> EndSessionsInImage(std::string image, uint32_t shard_count,
                                                absl::Time now) {

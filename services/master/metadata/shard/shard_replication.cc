@@ -64,6 +64,26 @@ void MarkIfScanning(absl::string_view key, uint64_t unix_ms, const mlog::TargetS
   });
 }
 
+using Acknowledged = mlog::AcknowledgePending::Key;
+
+constexpr int kNotedRepairsMax = 32;  // of an entry; part of what the log means
+
+// For an acknowledgement without an error.
+void NoteSuccess(const mlog::PendingToken& token, mlog::PendingRecord& record) {
+  record.clear_failures();
+  record.clear_error();
+  record.clear_retry_unix_ms();
+  if (token.is_partial()) return;
+  // Whatever is left came after the fetched state, and so was acknowledged after its last change.
+  record.set_since_unix_ms(std::max(record.since_unix_ms(), token.changed_unix_ms()));
+  if (token.sequence() >= record.first_copy_sequence()) record.clear_first_copy_sequence();
+  // The time tells sequences apart that a restore has made the shard use twice.
+  if (token.sequence() == record.sequence() &&
+      token.changed_unix_ms() == record.changed_unix_ms()) {
+    record.clear_deleted_unix_ms();
+  }
+}
+
 }  // namespace
 
 const mlog::BucketRules* ReplicationRulesOf(const Shard& shard, absl::string_view key) {
@@ -279,30 +299,6 @@ void Shard::ScanForTarget(const mlog::ScanForTarget& op) {
 }
 
 // Recording what other stores have got (docs/design/replication.md#pending-keys).
-
-namespace {
-
-using Acknowledged = mlog::AcknowledgePending::Key;
-
-constexpr int kNotedRepairsMax = 32;  // of an entry; part of what the log means
-
-// For an acknowledgement without an error.
-void NoteSuccess(const mlog::PendingToken& token, mlog::PendingRecord& record) {
-  record.clear_failures();
-  record.clear_error();
-  record.clear_retry_unix_ms();
-  if (token.is_partial()) return;
-  // Whatever is left came after the fetched state, and so was acknowledged after its last change.
-  record.set_since_unix_ms(std::max(record.since_unix_ms(), token.changed_unix_ms()));
-  if (token.sequence() >= record.first_copy_sequence()) record.clear_first_copy_sequence();
-  // The time tells sequences apart that a restore has made the shard use twice.
-  if (token.sequence() == record.sequence() &&
-      token.changed_unix_ms() == record.changed_unix_ms()) {
-    record.clear_deleted_unix_ms();
-  }
-}
-
-}  // namespace
 
 bool Shard::FindUndelivered(absl::string_view key, const mlog::TargetState& target,
                             mlog::PendingRecord& record) const {

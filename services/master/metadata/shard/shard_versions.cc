@@ -107,6 +107,30 @@ absl::Status CheckPassesFence(const mlog::WriteFence& fence, const mlog::Command
                          absl::StrCat("writes are paused for a switch to ", other, "; try again"));
 }
 
+// The object that a command replaces, changes or deletes; empty for other commands.
+absl::string_view TargetKey(const mlog::Command& command) {
+  if (command.has_set_object_lock() || command.has_set_replication()) return "";
+  return ChangedKey(command);
+}
+
+// Whether the key has no known object, or an older one than the command expects.
+bool MayLackTarget(const mlog::Command& command, const ObjectRecord* object) {
+  const uint64_t newest_id = command.version().if_newest_id();
+  return object == nullptr || IsPlaceholder(*object) ||
+         object->generation().value() < std::max({command.put_inline().if_generation_match(),
+                                                  command.commit().if_generation_match(),
+                                                  command.delete_object().if_generation_match(),
+                                                  command.restore_deleted().if_generation_match(),
+                                                  IsKeptId(newest_id) ? 0 : newest_id});
+}
+
+bool ChangesOnlyTagsOrAcl(const mlog::Command::UpdateMetadata& op) {
+  return !op.has_modified_unix_ms() && absl::c_all_of(op.remove_prefixes(), IsMutableInVersion) &&
+         absl::c_all_of(op.metadata(), [](const mlog::Metadata& entry) {
+           return IsMutableInVersion(entry.name());
+         });
+}
+
 }  // namespace
 
 // The list of entries that each key has, and every change to it.
@@ -405,34 +429,6 @@ mlog::Result Shard::SetObjectLock(const mlog::Command& command) {
 }
 
 // Changes that leave an object's bytes alone, and the conditions that order writes against them.
-
-namespace {
-
-// The object that a command replaces, changes or deletes; empty for other commands.
-absl::string_view TargetKey(const mlog::Command& command) {
-  if (command.has_set_object_lock() || command.has_set_replication()) return "";
-  return ChangedKey(command);
-}
-
-// Whether the key has no known object, or an older one than the command expects.
-bool MayLackTarget(const mlog::Command& command, const ObjectRecord* object) {
-  const uint64_t newest_id = command.version().if_newest_id();
-  return object == nullptr || IsPlaceholder(*object) ||
-         object->generation().value() < std::max({command.put_inline().if_generation_match(),
-                                                  command.commit().if_generation_match(),
-                                                  command.delete_object().if_generation_match(),
-                                                  command.restore_deleted().if_generation_match(),
-                                                  IsKeptId(newest_id) ? 0 : newest_id});
-}
-
-bool ChangesOnlyTagsOrAcl(const mlog::Command::UpdateMetadata& op) {
-  return !op.has_modified_unix_ms() && absl::c_all_of(op.remove_prefixes(), IsMutableInVersion) &&
-         absl::c_all_of(op.metadata(), [](const mlog::Metadata& entry) {
-           return IsMutableInVersion(entry.name());
-         });
-}
-
-}  // namespace
 
 // The command may have been acknowledged. A refusal would lose it, and change all later generations.
 std::unique_ptr<mlog::Command> Shard::WaiveLostConditions(const mlog::Command& command) {
