@@ -9,7 +9,6 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/string_view.h"
 #include "common/base/rng.h"
-#include "common/types/cluster/nodes.h"
 #include "services/master/fleet/fleet.h"
 
 namespace ballast::master {

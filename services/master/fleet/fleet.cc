@@ -3,14 +3,12 @@
 
 #include <algorithm>
 #include <iterator>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
-#include "common/types/cluster/nodes.h"
 #include "common/types/cluster/server_place.h"
 #include "services/master/fleet/copysets.h"
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/fleet/placement.h"
 
-#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <map>
@@ -14,10 +13,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
-#include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/types/error.h"
-#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 namespace {

@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/fleet/write_safety.h"
 
-#include <algorithm>
 #include <set>
 #include <tuple>
 
 #include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
-#include "common/types/cluster/nodes.h"
 #include "common/types/cluster/server_place.h"
 #include "common/types/error.h"
 #include "common/types/objects/buckets.h"
-#include "services/master/fleet/cluster_view.h"
 
 namespace ballast::master {
 namespace {

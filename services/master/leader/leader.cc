@@ -3,19 +3,14 @@
 
 #include <algorithm>
 #include <functional>
-#include <optional>
 #include <tuple>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
-#include "common/base/check.h"
 #include "common/base/log.h"
-#include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "services/master/fleet/placement.h"
-#include "services/master/leader/erasure/stripe_scrub.h"
-#include "services/master/leader/proposer.h"
 #include "services/master/metadata/chunks/heat.h"
 #include "services/master/metadata/events/event_calls.h"
 

@@ -9,7 +9,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/base/byte_units.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/files/file_system.h"

@@ -7,7 +7,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "services/master/leader/proposer.h"
 #include "services/master/migrations/replicated_steps.h"
 
 namespace ballast::master {

@@ -14,7 +14,6 @@
 #include "common/types/objects/encryption_names.h"
 #include "services/master/metadata/events/event_calls.h"
 #include "services/master/metadata/objects/version_commands.h"
-#include "services/master/metadata/results.h"
 
 namespace ballast::master {
 namespace {

@@ -3,10 +3,8 @@
 
 #include <algorithm>
 #include <bit>
-#include <utility>
 
 #include "services/master/fleet/placement.h"
-#include "services/master/fleet/replica_status.h"
 
 namespace ballast::master {
 namespace {

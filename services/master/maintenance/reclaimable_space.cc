@@ -6,7 +6,6 @@
 #include <set>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "common/base/byte_units.h"
 #include "services/master/metadata/history/deleted_entries.h"
 #include "services/master/metadata/master_machine.h"

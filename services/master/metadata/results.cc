@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/results.h"
 
-#include <string>
-
 #include "common/base/check.h"
 
 namespace ballast::master {

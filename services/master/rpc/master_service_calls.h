@@ -10,7 +10,6 @@
 #include "common/base/printable.h"
 #include "common/raft/state_machine.h"
 #include "common/rpc/server/direct_call.h"
-#include "common/rpc/server/grpc_server.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
 #include "services/master/leader/objects/batch_call.h"

@@ -5,8 +5,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "common/types/error.h"
-#include "common/types/objects/history.h"
 #include "services/master/leader/objects/object_reads.h"
 #include "services/master/leader/proposer.h"
 #include "services/master/metadata/events/event_calls.h"

@@ -2,7 +2,6 @@
 #include "services/master/rpc/peer_services.h"
 
 #include <deque>
-#include <memory>
 #include <utility>
 #include <vector>
 

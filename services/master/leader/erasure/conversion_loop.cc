@@ -3,13 +3,11 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
-#include "common/base/status_macros.h"
 #include "common/types/cluster/server_place.h"
 #include "common/types/error.h"
 #include "common/types/objects/buckets.h"

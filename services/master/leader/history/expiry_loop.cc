@@ -5,11 +5,9 @@
 #include <iterator>
 #include <map>
 #include <memory>
-#include <utility>
 #include <vector>
 
 #include "common/types/limits.h"
-#include "services/master/leader/proposer.h"
 #include "services/master/metadata/history/deleted_entries.h"
 
 namespace ballast::master {

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/time/time.h"
@@ -13,7 +12,6 @@
 #include "common/types/cluster/downtime.h"
 #include "common/types/error.h"
 #include "services/master/leader/old_copy.h"
-#include "services/master/leader/proposer.h"
 #include "services/master/metadata/history/deleted_entries.h"
 
 namespace ballast::master {

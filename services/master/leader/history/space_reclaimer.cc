@@ -2,9 +2,7 @@
 #include "services/master/leader/history/space_reclaimer.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "common/base/byte_units.h"

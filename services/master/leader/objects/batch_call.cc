@@ -6,9 +6,7 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
@@ -21,7 +19,6 @@
 #include "services/master/fleet/write_safety.h"
 #include "services/master/leader/objects/object_reads.h"
 #include "services/master/leader/objects/write_replies.h"
-#include "services/master/leader/proposer.h"
 #include "services/master/metadata/objects/encryption_rules.h"
 #include "services/master/metadata/requests.h"
 

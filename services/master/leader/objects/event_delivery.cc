@@ -2,7 +2,6 @@
 #include "services/master/leader/objects/event_delivery.h"
 
 #include <set>
-#include <string>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"

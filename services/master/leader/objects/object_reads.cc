@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/objects/object_reads.h"
 
-#include <algorithm>
 #include <optional>
 #include <queue>
 #include <string>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
@@ -24,7 +22,6 @@
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/database/stored_listing.h"
 #include "services/master/metadata/events/replication_calls.h"
-#include "services/master/metadata/history/as_of_reads.h"
 #include "services/master/metadata/objects/encryption_rules.h"
 #include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/objects/version_reads.h"

@@ -10,9 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
 #include "protos/common.pb.h"
-#include "protos/master_service.pb.h"
 #include "services/master/fleet/write_safety.h"
-#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 

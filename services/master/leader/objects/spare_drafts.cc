@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/objects/spare_drafts.h"
 
-#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "common/base/log.h"
 #include "common/types/limits.h"
 #include "services/master/leader/leader.h"
-#include "services/master/leader/proposer.h"
 #include "services/master/maintenance/balance/evacuation.h"
 
 namespace ballast::master {

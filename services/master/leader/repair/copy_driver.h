@@ -11,7 +11,6 @@
 #include "absl/status/statusor.h"
 #include "common/env/executor.h"
 #include "protos/chunkserver_control_service.pb.h"
-#include "protos/master_service.pb.h"
 #include "services/master/maintenance/command_ledger.h"
 #include "services/master/maintenance/repair/copy_scheduler.h"
 #include "services/master/maintenance/repair/trim_planner.h"

@@ -3,17 +3,12 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
-#include <set>
-#include <string>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/types/chunks/stripe.h"
 #include "common/types/error.h"
-#include "services/master/fleet/replica_status.h"
 #include "services/master/leader/leader.h"
 #include "services/master/metadata/objects/version_commands.h"
 

@@ -17,7 +17,6 @@
 #include "common/base/steady_time.h"
 #include "common/env/executor.h"
 #include "common/types/ids.h"
-#include "protos/master_service.pb.h"
 #include "services/master/fleet/replica_status.h"
 #include "services/master/maintenance/balance/removal_check.h"
 #include "services/master/maintenance/shard_cursor.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/maintenance/balance/balance_goal.h"
 
-#include <algorithm>
 #include <cmath>
 #include <queue>
 #include <tuple>

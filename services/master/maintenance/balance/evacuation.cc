@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/maintenance/balance/evacuation.h"
 
-#include <vector>
-
 #include "absl/algorithm/container.h"
 
 namespace ballast::master {

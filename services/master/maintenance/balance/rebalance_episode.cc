@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <limits>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "common/base/check.h"

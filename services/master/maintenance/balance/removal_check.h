@@ -8,7 +8,6 @@
 
 #include "absl/functional/function_ref.h"
 #include "common/types/ids.h"
-#include "protos/master_service.pb.h"
 #include "services/master/fleet/cluster_view.h"
 #include "services/master/fleet/replica_status.h"
 #include "services/master/maintenance/shard_cursor.h"

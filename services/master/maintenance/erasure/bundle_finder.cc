@@ -2,7 +2,6 @@
 #include "services/master/maintenance/erasure/bundle_finder.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "common/types/objects/buckets.h"
 

@@ -9,7 +9,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/time/time.h"
 #include "common/base/steady_time.h"
 #include "services/master/fleet/write_safety.h"
 #include "services/master/maintenance/erasure/bundle_planner.h"

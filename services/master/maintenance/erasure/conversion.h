@@ -12,7 +12,6 @@
 #include "absl/status/statusor.h"
 #include "common/base/steady_time.h"
 #include "protos/internal/master_log.pb.h"
-#include "services/master/fleet/replica_map.h"
 #include "services/master/fleet/write_safety.h"
 #include "services/master/maintenance/shard_cursor.h"
 #include "services/master/metadata/master_machine.h"

@@ -3,15 +3,12 @@
 
 #include <algorithm>
 #include <bit>
-#include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
 #include "common/base/byte_units.h"
 #include "common/types/objects/buckets.h"
 #include "services/master/fleet/replica_status.h"
-#include "services/master/fleet/write_safety.h"
 
 namespace ballast::master {
 namespace {

@@ -2,8 +2,6 @@
 #include "services/master/maintenance/repair/repair_queue.h"
 
 #include <algorithm>
-#include <map>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"

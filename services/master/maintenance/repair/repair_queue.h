@@ -23,7 +23,6 @@
 #include "services/master/fleet/replica_status.h"
 #include "services/master/maintenance/chunk_walk.h"
 #include "services/master/maintenance/repair/repair_planner.h"
-#include "services/master/metadata/chunks/chunk_catalog.h"
 
 namespace ballast::master {
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/maintenance/repair/trim_planner.h"
 
-#include <algorithm>
 #include <iterator>
 #include <optional>
 

@@ -6,7 +6,6 @@
 #include <memory>
 #include <optional>
 #include <type_traits>
-#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/functional/function_ref.h"

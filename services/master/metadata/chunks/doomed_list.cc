@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <limits>
-#include <utility>
 
 #include "common/base/check.h"
 #include "common/types/limits.h"

@@ -5,7 +5,6 @@
 #include <array>
 #include <cstring>
 #include <type_traits>
-#include <utility>
 
 #include "common/base/check.h"
 

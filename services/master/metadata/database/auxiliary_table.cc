@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/database/auxiliary_table.h"
 
-#include <string>
 #include <utility>
 #include <vector>
-
-#include "protos/internal/master_log.pb.h"
 
 namespace ballast::master {
 

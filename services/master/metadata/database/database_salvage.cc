@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/database/database_salvage.h"
 
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>

@@ -9,7 +9,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -18,7 +17,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"
-#include "common/types/objects/buckets.h"
 #include "common/types/objects/history.h"
 #include "common/types/objects/key.h"
 #include "services/master/metadata/events/pending_keys.h"

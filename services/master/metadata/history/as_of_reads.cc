@@ -3,14 +3,9 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <iterator>
-#include <map>
-#include <memory>
-#include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -20,7 +15,6 @@
 #include "common/types/limits.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/forks.h"
-#include "services/master/metadata/database/stored_listing.h"
 #include "services/master/metadata/objects/version_commands.h"
 #include "services/master/metadata/requests.h"
 

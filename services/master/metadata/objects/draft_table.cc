@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/objects/draft_table.h"
 
-#include <algorithm>
 #include <limits>
 #include <ranges>
 

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/objects/object_record.h"
 
-#include <algorithm>
 #include <cstring>
 #include <limits>
 #include <new>
-#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -16,7 +14,6 @@
 #include "common/types/limits.h"
 #include "common/types/objects/key.h"
 #include "services/master/metadata/commands.h"
-#include "services/master/metadata/results.h"
 
 namespace ballast::master {
 namespace {

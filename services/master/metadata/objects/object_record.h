@@ -16,7 +16,6 @@
 #include "common/base/crc.h"
 #include "common/types/ids.h"
 #include "common/types/objects/storage_class.h"
-#include "protos/internal/master_log.pb.h"
 #include "services/master/metadata/chunks/runs.h"
 #include "services/master/metadata/results.h"
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/objects/rule_table.h"
 
-#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -14,7 +13,6 @@
 #include "common/types/objects/key.h"
 #include "common/types/objects/write_fence.h"
 #include "protos/common.pb.h"
-#include "protos/internal/master_log.pb.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {

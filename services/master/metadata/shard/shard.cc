@@ -3,16 +3,12 @@
 
 #include <algorithm>
 #include <limits>
-#include <optional>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/routing/shard_router.h"
-#include "common/types/limits.h"
 #include "common/types/objects/key.h"
 #include "services/master/metadata/commands.h"
-#include "services/master/metadata/history/deleted_entries.h"
 
 // What is common to all commands, and those about objects and sessions. Drafts: shard_writes.cc;
 // images: shard_image.cc.

@@ -10,7 +10,6 @@
 #include "common/types/error.h"
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/forks.h"
-#include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/objects/lost_entries.h"
 #include "services/master/metadata/objects/version_commands.h"
 #include "services/master/metadata/shard/shard.h"

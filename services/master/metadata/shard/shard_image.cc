@@ -3,13 +3,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/base/check.h"
 #include "common/base/status_macros.h"
-#include "common/routing/shard_router.h"
 #include "common/types/limits.h"
 #include "common/types/objects/key.h"
 #include "services/master/metadata/commands.h"
-#include "services/master/metadata/shard/image_records.h"
 #include "services/master/metadata/shard/shard.h"
 #include "services/master/metadata/shard/shard_import.h"
 #include "services/master/metadata/shard/shard_reading.h"

@@ -2,9 +2,6 @@
 #include "services/master/metadata/shard/shard_import.h"
 
 #include <cstddef>
-#include <cstdint>
-#include <map>
-#include <string>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"

@@ -4,10 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
-#include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "common/raft/state_machine.h"
 #include "protos/internal/master_log.pb.h"
