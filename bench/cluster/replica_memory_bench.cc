@@ -23,7 +23,6 @@
 #include "protos/internal/master_log.pb.h"
 #include "services/master/fleet/replica_map.h"
 #include "services/master/maintenance/repair/repair_queue.h"
-#include "services/master/metadata/machine_catalog.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {

@@ -19,12 +19,11 @@
 #include "common/base/check.h"
 #include "common/base/rng.h"
 #include "common/cli/command_line.h"
-#include "services/master/maintenance/balance/balance_goal.h"
 #include "services/master/maintenance/balance/rebalance_episode.h"
 #include "services/master/maintenance/repair/repair_planner.h"
 #include "services/master/maintenance/repair/repair_queue.h"
 #include "services/master/metadata/chunks/chunk_catalog.h"
-#include "services/master/metadata/chunks/heat.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 namespace {

@@ -9,8 +9,8 @@ if(BALLAST_GRPC)
   ballast_library(master_server
     SOURCES
       group_publisher.cc leader_metrics.cc options.cc server.cc
-      rpc/grpc_shard_peers.cc rpc/peer_services.cc rpc/master_service.cc
-      rpc/master_service_maintenance.cc rpc/master_service_versions.cc rpc/master_service_writes.cc
+      rpc/peer_services.cc rpc/master_service.cc
+      rpc/master_service_maintenance.cc rpc/master_service_versions.cc
       rpc/reserved_access.cc
     DEPS master_leader common_rpc common_raft common_raft_backup_service common_raft_grpc common_routing
          common_cli common_metrics_log common_store_rocks)

@@ -31,12 +31,11 @@
 #include "services/master/group_publisher.h"
 #include "services/master/leader/member.h"
 #include "services/master/leader_metrics.h"
-#include "services/master/metadata/database/database_keys.h"
 #include "services/master/metadata/database/database_salvage.h"
+#include "services/master/metadata/database/object_database.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/shard/shard_rebase.h"
 #include "services/master/migrations/reserved_values.h"
-#include "services/master/rpc/grpc_shard_peers.h"
 #include "services/master/rpc/master_service.h"
 #include "services/master/rpc/peer_services.h"
 

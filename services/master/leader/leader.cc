@@ -11,7 +11,7 @@
 #include "common/base/log.h"
 #include "common/types/error.h"
 #include "services/master/fleet/placement.h"
-#include "services/master/metadata/chunks/heat.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 #include "services/master/metadata/events/event_calls.h"
 
 namespace ballast::master {

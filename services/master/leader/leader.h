@@ -26,7 +26,6 @@
 #include "services/master/leader/objects/placement_view.h"
 #include "services/master/leader/objects/spare_drafts.h"
 #include "services/master/leader/proposer.h"
-#include "services/master/leader/repair/census_queue.h"
 #include "services/master/leader/repair/copy_driver.h"
 #include "services/master/leader/repair/fsck.h"
 #include "services/master/leader/repair/heartbeat_handler.h"
@@ -36,7 +35,6 @@
 #include "services/master/leader/repair/repair_loop.h"
 #include "services/master/leader/shard_migration.h"
 #include "services/master/maintenance/location_planner.h"
-#include "services/master/metadata/machine_catalog.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {

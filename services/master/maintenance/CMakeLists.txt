@@ -2,9 +2,9 @@
 ballast_library(master_maintenance
   SOURCES
     command_ledger.cc location_planner.cc reclaimable_space.cc shard_cursor.cc
-    balance/balance_goal.cc balance/copyset_planner.cc balance/evacuation.cc balance/rebalance_episode.cc
+    balance/copyset_planner.cc balance/evacuation.cc balance/rebalance_episode.cc
     balance/removal_check.cc
-    erasure/bundle_finder.cc erasure/bundle_planner.cc erasure/conversion.cc erasure/stripe_search.cc
+    erasure/bundle_planner.cc erasure/conversion.cc erasure/stripe_search.cc
     repair/copy_census.cc repair/copy_scheduler.cc repair/copy_task.cc
     repair/default_replicas_planner.cc repair/repair_planner.cc repair/repair_queue.cc
     repair/trim_planner.cc

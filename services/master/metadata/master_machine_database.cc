@@ -8,9 +8,9 @@
 #include "common/base/status_macros.h"
 #include "common/types/objects/buckets.h"
 #include "protos/internal/master_log.pb.h"
+#include "services/master/metadata/database/database_salvage.h"
 #include "services/master/metadata/events/pending_keys.h"
 #include "services/master/metadata/master_machine.h"
-#include "services/master/metadata/objects/lost_entries.h"
 #include "services/master/metadata/objects/rule_table.h"
 #include "services/master/metadata/shard/shard_rebase.h"
 

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "common/types/objects/key.h"
-#include "services/master/metadata/database/database_keys.h"
 #include "services/master/metadata/database/database_salvage.h"
+#include "services/master/metadata/database/object_database.h"
 
 namespace ballast::master {
 

@@ -12,12 +12,11 @@
 #include "common/rpc/server/direct_call.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
-#include "services/master/leader/objects/batch_call.h"
 #include "services/master/leader/objects/object_reads.h"
 #include "services/master/leader/objects/write_replies.h"
 #include "services/master/maintenance/erasure/bundle_planner.h"
 #include "services/master/metadata/commands.h"
-#include "services/master/metadata/objects/encryption_rules.h"
+#include "services/master/metadata/objects/rule_table.h"
 #include "services/master/metadata/requests.h"
 #include "services/master/rpc/master_service.h"
 

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/types/error.h"
-#include "services/master/leader/objects/batch_call.h"
 #include "services/master/leader/objects/object_reads.h"
 #include "services/master/leader/objects/write_replies.h"
 #include "services/master/metadata/commands.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/leader/erasure/bundle_former.h"
+#include "services/master/leader/erasure/bundle_loop.h"
 
 #include <algorithm>
 

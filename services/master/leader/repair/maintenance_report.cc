@@ -16,8 +16,8 @@
 #include "common/types/error.h"
 #include "services/master/leader/erasure/stripe_scrub.h"
 #include "services/master/leader/leader.h"
-#include "services/master/maintenance/balance/balance_goal.h"
-#include "services/master/metadata/chunks/heat.h"
+#include "services/master/maintenance/balance/rebalance_episode.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 namespace {

@@ -2,15 +2,21 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/types/ids.h"
 #include "common/types/objects/storage_class.h"
+#include "services/master/maintenance/repair/copy_census.h"
 #include "services/master/maintenance/repair/default_replicas_planner.h"
 #include "services/master/maintenance/shard_cursor.h"
 
@@ -63,6 +69,34 @@ class ExpendableLoop {
   std::set<std::pair<ShardId, Generation>> deleting_;
   std::array<uint64_t, kStorageClasses> deleted_ = {};
   LaterRun sweep_;
+  Lifetime life_;
+};
+
+// Serves CountCopies. One census runs at a time, one slice per turn of the executor, so the load
+// does not grow with the number of callers. Equal requests that wait share the next census.
+//
+// Concurrency: the executor, except for reads of the database. `done` runs once, unless the term
+// ends first.
+class CensusQueue {
+ public:
+  static constexpr size_t kCallsMax = 256;
+  using Done = absl::AnyInvocable<void(absl::StatusOr<v1::CountCopiesResponse>)>;
+
+  explicit CensusQueue(Leader& leader) : leader_(leader) {}
+
+  void Count(const v1::CountCopiesRequest& request, Done done);
+
+ private:
+  struct Job {
+    CopyCensus census;
+    std::vector<Done> callers;
+  };
+  void StepSoon();
+  void Step();
+
+  Leader& leader_;
+  std::deque<Job> jobs_;  // the first is running
+  size_t calls_ = 0;      // callers of all jobs
   Lifetime life_;
 };
 

@@ -11,7 +11,6 @@
 #include "absl/functional/any_invocable.h"
 #include "common/base/steady_time.h"
 #include "common/env/executor.h"
-#include "services/master/maintenance/balance/balance_goal.h"
 #include "services/master/maintenance/balance/rebalance_episode.h"
 #include "services/master/maintenance/repair/repair_queue.h"
 

@@ -2,10 +2,11 @@
 #include "services/master/metadata/chunks/chunk_table.h"
 
 #include <algorithm>
+#include <array>
+#include <cmath>
 #include <utility>
 
 #include "common/base/check.h"
-#include "services/master/metadata/chunks/heat.h"
 #include "services/master/metadata/chunks/packed_map.h"
 #include "services/master/metadata/chunks/stripe_table.h"
 
@@ -427,6 +428,57 @@ std::optional<Bundle> ChunkCut::ReadBundle() {
     next_parity_ = first + 1;
     if (bundle.has_value()) return bundle;
   }
+}
+
+namespace {
+
+constexpr double kStepsPerDoubling = 8;
+constexpr int kCodes = 256;
+
+double ExactCode(double heat) {
+  return std::min(kStepsPerDoubling * std::log2(1 + heat), double{kCodes - 1});
+}
+
+struct Tables {
+  std::array<double, kCodes> heat;      // of each code
+  std::array<uint8_t, kCodes> decayed;  // each code after one half-life
+};
+
+const Tables& GetTables() {
+  static const Tables tables = [] {
+    Tables made;
+    for (int code = 0; code < kCodes; ++code) {
+      made.heat[code] = std::exp2(code / kStepsPerDoubling) - 1;
+    }
+    for (int code = 0; code < kCodes; ++code) {
+      const uint8_t half = HeatCode(made.heat[code] / 2);
+      // Rounding must not keep a chunk warm for ever.
+      made.decayed[code] = code == 0 ? 0 : std::min<uint8_t>(half, static_cast<uint8_t>(code - 1));
+    }
+    return made;
+  }();
+  return tables;
+}
+
+}  // namespace
+
+uint8_t HeatCode(double heat) { return static_cast<uint8_t>(std::lround(ExactCode(heat))); }
+
+double HeatOfCode(uint8_t code) { return GetTables().heat[code]; }
+
+uint8_t DecayedHeat(uint8_t code, uint32_t epochs) {
+  const Tables& tables = GetTables();
+  for (; epochs > 0 && code > 0; --epochs) {
+    code = tables.decayed[code];
+  }
+  return code;
+}
+
+uint8_t HeatedBy(uint8_t code, uint64_t reads, Rng& rng) {
+  const double exact = ExactCode(GetTables().heat[code] + static_cast<double>(reads));
+  const double below = std::floor(exact);
+  const bool up = rng.Fraction() < exact - below;
+  return static_cast<uint8_t>(std::min(below + (up ? 1 : 0), double{kCodes - 1}));
 }
 
 }  // namespace ballast::master

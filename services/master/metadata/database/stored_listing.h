@@ -10,7 +10,7 @@
 #include "common/base/key_ranges.h"
 #include "common/store/ordered_store.h"
 #include "services/master/metadata/history/as_of.h"
-#include "services/master/metadata/objects/object_list.h"
+#include "services/master/metadata/objects/object_table.h"
 
 namespace ballast::master {
 

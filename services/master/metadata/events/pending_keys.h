@@ -5,17 +5,60 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
 #include "common/types/objects/history.h"
 #include "services/master/metadata/database/auxiliary_table.h"
+#include "services/master/metadata/objects/object_record.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
+
+// What an entry records about its parts, and its delivery to other stores (docs/design/replication.md#pending-keys).
+
+inline mlog::EntryNotes NotesOf(const ObjectRecord& entry) {
+  return AuxiliaryTable::Parse<mlog::EntryNotes>(entry.notes());
+}
+
+// The notes of a new entry.
+inline std::string NotesWithParts(const std::string& part_digests) {
+  mlog::EntryNotes notes;
+  notes.set_part_digests(part_digests);
+  return notes.SerializeAsString();
+}
+
+// Null if there is none.
+inline const mlog::EntryNotes::Receipt* FindReceipt(const mlog::EntryNotes& notes,
+                                                    uint64_t target) {
+  for (const mlog::EntryNotes::Receipt& receipt : notes.receipts()) {
+    if (receipt.target() == target) return &receipt;
+  }
+  return nullptr;
+}
+
+// What a target that selects an entry's key still lacks of it.
+enum class Undelivered { kNothing, kAttributes, kEntry };
+
+inline Undelivered UndeliveredOf(const ObjectRecord& entry, const mlog::TargetState& target) {
+  const mlog::EntryNotes notes = NotesOf(entry);
+  const mlog::EntryNotes::Receipt* const receipt = FindReceipt(notes, target.target());
+  if (receipt == nullptr) {
+    const bool ignored =
+        notes.never_sent() || entry.generation().value() <= target.ignored_generation();
+    return ignored ? Undelivered::kNothing : Undelivered::kEntry;
+  }
+  if (receipt->damaged()) return Undelivered::kEntry;
+  if (receipt->revision() >= notes.revision()) return Undelivered::kNothing;
+  // New tags may match a filter that the old ones did not.
+  const bool whole = receipt->skipped() || receipt->revision() < notes.rewritten_revision();
+  return whole ? Undelivered::kEntry : Undelivered::kAttributes;
+}
 
 // Reads what one shard has pending for one replication target (services/master/FORMATS.md).
 //
@@ -121,6 +164,70 @@ class PendingKeysWriter : public PendingKeys {
   AuxiliaryTable& table_;
   mlog::TargetState& state_;
   bool dequeued_ = false;
+};
+
+// Reads one queue of StoredEvents. It refers to the table and the state, which outlive it.
+class StoredEventQueue : public PendingKeys {
+ public:
+  StoredEventQueue(const AuxiliaryTable& table, const mlog::EventQueueState& state)
+      : PendingKeys(table, state.keys(), Family::kEvents), table_(table) {}
+
+  // Requires: it has events.
+  uint64_t OldestUnixMs() const;
+  std::optional<mlog::QueuedEvent> FindEvent(uint64_t sequence) const;
+  // The sequences of the key's oldest events. `record` is the key's.
+  std::vector<uint64_t> SequencesOf(absl::string_view key, const mlog::PendingRecord& record,
+                                    size_t count_max) const;
+
+  // An event is at this, followed by its sequence.
+  std::string EventPrefix() const { return Prefix() + "s"; }
+  // Its entry in the index by key is at this, followed by IndexSuffix.
+  std::string IndexPrefix() const { return Prefix() + "x"; }
+  static std::string IndexSuffix(absl::string_view key, uint64_t sequence);
+
+ private:
+  const AuxiliaryTable& table_;
+};
+
+// The undelivered events of one shard (services/master/FORMATS.md). They are in the
+// shard's auxiliary table, which the methods take; memory holds only counters. The keys of a queue take turns, and
+// those whose oldest event has failed wait apart from the others.
+//
+// Invariant: a target has at most one queue that is not discarded. Concurrency: none. All changes are part of what
+// the log means.
+class StoredEvents {
+ public:
+  static constexpr size_t kStepRecords = 256;  // of a MaintainEvents
+  using States = std::map<uint64_t, mlog::EventQueueState>;
+
+  // By number, with discarded queues that still have records.
+  const States& states() const { return states_; }
+  // Null if the target has neither events nor losses.
+  const mlog::EventQueueState* Find(absl::string_view target) const;
+  bool HasDiscarded() const;
+
+  // Requires: its target has no event with this sequence.
+  void Add(AuxiliaryTable& table, const mlog::QueuedEvent& event);
+  // Counts the event as lost instead.
+  void Drop(const mlog::QueuedEvent& event);
+  // Retries are scheduled from `clock_ms`, on the shard's lock clock. Discarding takes constant time.
+  void Acknowledge(AuxiliaryTable& table, const mlog::AcknowledgeEvents& op, uint64_t clock_ms);
+  // Erases up to kStepRecords of one discarded queue.
+  void EraseDiscarded(AuxiliaryTable& table);
+  // Rebuilds the queues that have lost records, and counts missing events as dropped. Ends the life of cached records.
+  void Reconcile(AuxiliaryTable& table, uint64_t unix_ms);
+
+  // False if the state is invalid or out of order.
+  bool Import(const mlog::EventQueueState& state);
+  // Whether an image may have this auxiliary record.
+  static bool IsValidRecord(absl::string_view position, absl::string_view value);
+  // The number of records that a queue has below each of its prefixes, unless it is discarded.
+  static std::map<std::string, uint64_t> ExpectedCounts(const mlog::EventQueueState& state);
+
+ private:
+  mlog::EventQueueState& FindOrAdd(const std::string& target);
+
+  States states_;
 };
 
 }  // namespace ballast::master

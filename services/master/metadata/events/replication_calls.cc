@@ -20,7 +20,6 @@
 #include "common/types/objects/history.h"
 #include "common/types/objects/key.h"
 #include "services/master/metadata/events/pending_keys.h"
-#include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/objects/rule_table.h"
 #include "services/master/metadata/requests.h"
 

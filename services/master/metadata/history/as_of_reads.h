@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -17,9 +19,29 @@
 #include "protos/master_service.pb.h"
 #include "services/master/metadata/database/stored_listing.h"
 #include "services/master/metadata/master_machine.h"
-#include "services/master/metadata/objects/version_reads.h"
 
 namespace ballast::master {
+
+// Reads that span the version tables of all served shards. Pure.
+
+// The object tables, and the version tables that have records.
+std::vector<const ObjectTable*> ServedTables(const MasterMachine& machine);
+
+// Up to `limit` entries, which live until the next Apply. Their order is that of ListVersions.
+ListPage ListVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
+                      size_t limit);
+
+using PageReader =
+    absl::AnyInvocable<absl::StatusOr<ListPage>(const std::string& after, size_t limit)>;
+// The pages of ListVersions as of now, to be read on any thread. Null if the records are in memory.
+// The request outlives the reader, and the reader its pages.
+PageReader PlanVersionPages(const MasterMachine& machine, const v1::ListVersionsRequest& request);
+
+// In the order of `buckets`.
+std::vector<v1::BucketUsage> UsageOf(const MasterMachine& machine,
+                                     const std::vector<std::string>& buckets);
+// From counters and drafts; it reads no object.
+v1::UsageTotals TotalUsage(const MasterMachine& machine);
 
 // Reads of a bucket's past (AsOf in protos/versions.proto). Pure. INVALID_ARGUMENT for an unknown snapshot.
 

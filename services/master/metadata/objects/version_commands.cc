@@ -8,7 +8,7 @@
 #include "common/types/objects/events.h"
 #include "common/types/objects/forks.h"
 #include "common/types/objects/storage_class.h"
-#include "services/master/metadata/objects/entry_notes.h"
+#include "services/master/metadata/events/pending_keys.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {

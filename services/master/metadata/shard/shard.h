@@ -19,7 +19,7 @@
 #include "services/master/metadata/chunks/doomed_list.h"
 #include "services/master/metadata/chunks/runs.h"
 #include "services/master/metadata/database/auxiliary_table.h"
-#include "services/master/metadata/events/stored_events.h"
+#include "services/master/metadata/events/pending_keys.h"
 #include "services/master/metadata/history/as_of.h"
 #include "services/master/metadata/history/clock_periods.h"
 #include "services/master/metadata/history/deleted_entries.h"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "services/master/metadata/database/auxiliary_table.h"
-#include "services/master/metadata/events/stored_events.h"
+#include "services/master/metadata/events/pending_keys.h"
 #include "services/master/metadata/history/deleted_entries.h"
 #include "services/master/metadata/results.h"
 #include "services/master/metadata/shard/shard.h"

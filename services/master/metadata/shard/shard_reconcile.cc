@@ -8,7 +8,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
-#include "services/master/metadata/objects/lost_entries.h"
+#include "services/master/metadata/database/database_salvage.h"
 #include "services/master/metadata/objects/version_commands.h"
 #include "services/master/metadata/shard/image_records.h"
 #include "services/master/metadata/shard/shard.h"

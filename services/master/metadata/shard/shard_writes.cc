@@ -11,8 +11,8 @@
 #include "common/types/ids.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/events/pending_keys.h"
 #include "services/master/metadata/objects/draft_table.h"
-#include "services/master/metadata/objects/entry_notes.h"
 #include "services/master/metadata/shard/shard.h"
 
 namespace ballast::master {

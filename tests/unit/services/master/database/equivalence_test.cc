@@ -8,7 +8,6 @@
 #include "gtest/gtest.h"
 #include "services/master/metadata/events/event_calls.h"
 #include "services/master/metadata/history/as_of_reads.h"
-#include "services/master/metadata/objects/version_reads.h"
 #include "tests/support/hex_example.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/memory_store.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/leader/objects/batch_call.h"
+#include "services/master/leader/objects/write_replies.h"
 
 #include <optional>
 #include <string>

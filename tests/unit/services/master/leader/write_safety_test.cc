@@ -4,7 +4,6 @@
 #include "absl/algorithm/container.h"
 #include "common/types/cluster/server_place.h"
 #include "gmock/gmock.h"
-#include "services/master/leader/objects/batch_call.h"
 #include "services/master/leader/objects/write_replies.h"
 #include "tests/unit/services/master/leader/healing_fixture.h"
 

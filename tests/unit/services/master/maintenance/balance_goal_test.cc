@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/maintenance/balance/balance_goal.h"
+#include "services/master/maintenance/balance/rebalance_episode.h"
 
 #include <cmath>
 

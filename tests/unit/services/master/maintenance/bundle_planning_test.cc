@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "services/master/fleet/placement.h"
-#include "services/master/maintenance/erasure/bundle_finder.h"
 #include "services/master/maintenance/erasure/bundle_planner.h"
 #include "tests/support/placement_model.h"
 

@@ -6,7 +6,7 @@
 
 #include "common/base/byte_units.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/chunks/heat.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 #include "tests/support/scaled.h"
 #include "tests/unit/services/master/maintenance/planner_cluster.h"
 #include "tests/unit/services/master/maintenance/rebalance_plan.h"

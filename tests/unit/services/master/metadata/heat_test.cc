@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/metadata/chunks/heat.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 
 #include "gtest/gtest.h"
-#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/metadata/objects/object_list.h"
+#include "services/master/metadata/objects/object_table.h"
 
 #include <algorithm>
 #include <set>

@@ -10,7 +10,6 @@
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
 #include "services/master/metadata/chunks/chunk_table.h"
-#include "services/master/metadata/chunks/heat.h"
 #include "services/master/metadata/chunks/packed_map.h"
 #include "tests/support/scaled.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/types/metadata_checksum.h"
 #include "services/master/maintenance/repair/default_replicas_planner.h"
-#include "services/master/metadata/objects/entry_notes.h"
+#include "services/master/metadata/events/pending_keys.h"
 #include "services/master/metadata/objects/version_commands.h"
 #include "services/master/metadata/shard/image_records.h"
 #include "services/master/metadata/shard/shard_rebase.h"

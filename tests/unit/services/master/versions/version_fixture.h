@@ -5,7 +5,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "services/master/metadata/objects/version_reads.h"
+#include "services/master/metadata/history/as_of_reads.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/services/master/metadata/machine_fixture.h"
 
