@@ -150,7 +150,7 @@ class Leader {
     std::pair<double, double> seconds;
     for (uint32_t shard = 0; shard < kShards; ++shard) {
       const double begin = CpuSeconds();
-      const std::string image = machine_.TakeImage(ShardImageName(ShardId(shard)));
+      const std::string image = machine_.TakeImage(ImageNameOfShard(ShardId(shard)));
       const double saved = CpuSeconds();
       CHECK_OK(Shard::Import(ShardId(shard), kShards, image).status());
       seconds.first += saved - begin;

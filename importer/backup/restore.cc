@@ -463,7 +463,7 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
                         const ImageChanges& changes, ImageSink sink) {
   std::map<std::string, ShardId> owned;
   for (uint32_t shard = 0; shard < owners.size(); ++shard) {
-    if (owners[shard] == group) owned[master::ShardImageName(ShardId(shard))] = ShardId(shard);
+    if (owners[shard] == group) owned[ImageNameOfShard(ShardId(shard))] = ShardId(shard);
   }
   std::shared_ptr<const master::SharedRules> rules;
   return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
@@ -534,7 +534,7 @@ absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, Backu
     std::set<std::string> rebased;
     const auto merge_shard = [&](ShardId shard,
                                  absl::string_view image) -> absl::StatusOr<std::string> {
-      rebased.insert(master::ShardImageName(shard));
+      rebased.insert(ImageNameOfShard(shard));
       ASSIGN_OR_RETURN(const std::string merged, merger.MergeShard(image));
       return changes.rebase(shard, merged);
     };

@@ -55,7 +55,7 @@ void LoadFuzzedImages(absl::string_view bytes) {
     CHECK_OK(copy.RestoreImage(name, pieces->Next(SIZE_MAX)));
   }
   machine.ForEachShard([&](const Shard& shard) {
-    const std::string name = ShardImageName(shard.id());
+    const std::string name = ImageNameOfShard(shard.id());
     CHECK_EQ(shard.rules().size(), shard.rules().entries().size());
     CHECK(machine.TakeImage(name) == copy.TakeImage(name));
     auto imported = Shard::Import(shard.id(), kShards, machine.TakeImage(name));

@@ -113,10 +113,8 @@ absl::Status Proposer::DeferIfReclaiming(absl::Status refusal) {
   const SteadyTime now = clock_.SteadyNow();
   if (machine_.SumDeletedRecordBytes() > kReclaimedBytesMin) reclaiming_since_ = now;
   if (!reclaiming_since_.has_value() || now - *reclaiming_since_ > kReclaimTime) return refusal;
-  v1::ErrorDetail detail;
-  detail.set_reason(v1::REASON_OVERLOADED);
-  detail.set_retry_after_ms(500);
-  return MakeError(detail, "deleted objects are being dropped to free space for the metadata");
+  return RetryError(v1::REASON_OVERLOADED,
+                    "deleted objects are being dropped to free space for the metadata", 500);
 }
 
 uint64_t Proposer::event_limit_bytes() const {
@@ -152,10 +150,8 @@ void Proposer::Propose(mlog::Command command, Done done) {
     command.mutable_undo()->set_erases(true);
   }
   if (in_flight_ + waiting_.size() >= kCommandsInFlightMax) {
-    v1::ErrorDetail detail;
-    detail.set_reason(v1::REASON_OVERLOADED);
-    detail.set_retry_after_ms(100);
-    Refuse(std::move(done), MakeError(detail, "too many commands wait for the log"));
+    Refuse(std::move(done),
+           RetryError(v1::REASON_OVERLOADED, "too many commands wait for the log", 100));
     return;
   }
   CompleteReplicaSource(command);

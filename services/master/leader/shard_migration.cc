@@ -116,7 +116,7 @@ absl::StatusOr<v1::FetchShardResponse> ShardSender::TakePiece(v1::FetchShardRequ
     Fetch fetch;
     fetch.id = ++next_fetch_;
     request.set_fetch(fetch.id);
-    fetch.image = leader_.machine().BeginImage(ShardImageName(id));
+    fetch.image = leader_.machine().BeginImage(ImageNameOfShard(id));
     fetches_[id] = std::move(fetch);
     leader_.machine().SetTap([this](ShardId shard, uint64_t now_ms, const mlog::Command& command) {
       Record(shard, now_ms, command);

@@ -221,11 +221,7 @@ std::vector<LocationChange> LocationPlanner::Step(ReplicaMap& replicas, ChunkCat
   }
   std::ranges::sort(changes, {}, &LocationChange::handle);
   // A noted chunk may have been met by the walk as well.
-  changes.erase(std::unique(changes.begin(), changes.end(),
-                            [](const LocationChange& a, const LocationChange& b) {
-                              return a.handle == b.handle;
-                            }),
-                changes.end());
+  changes.erase(std::ranges::unique(changes, {}, &LocationChange::handle).begin(), changes.end());
   return changes;
 }
 

@@ -46,15 +46,6 @@ mlog::Command Begin(ShardId shard, const Request& request, mlog::Command::OpCase
   return Begin(shard, request.request(), kind, WithoutIdentity(request));
 }
 
-void CopyMetadata(const google::protobuf::RepeatedPtrField<v1::UserMetadata>& from,
-                  google::protobuf::RepeatedPtrField<mlog::Metadata>& to) {
-  for (const v1::UserMetadata& entry : from) {
-    mlog::Metadata& out = *to.Add();
-    out.set_name(entry.name());
-    out.set_value(entry.value());
-  }
-}
-
 template <typename Request, typename Op>
 void CopyPrecondition(const Request& request, mlog::Command& command, Op& op) {
   const v1::Precondition& precondition = request.precondition();
@@ -297,20 +288,13 @@ mlog::Command ToCommand(ShardId shard, const v1::AbortWriteRequest& request) {
   return command;
 }
 
-mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request) {
-  mlog::Command command = Begin(shard, request, mlog::Command::kSetReplication);
-  command.mutable_set_replication()->set_key(request.key());
-  command.mutable_set_replication()->set_wanted_replicas(request.wanted_replicas());
-  command.mutable_set_replication()->set_replica_source(
-      SourceOfRequested(request.wanted_replicas()));
-  return command;
-}
-
 mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request,
                         const v1::Settings& settings) {
-  mlog::Command command = ToCommand(shard, request);
-  command.mutable_set_replication()->set_wanted_replicas(
-      ReplicasOf(request.wanted_replicas(), settings).wanted);
+  mlog::Command command = Begin(shard, request, mlog::Command::kSetReplication);
+  mlog::Command::SetReplication& op = *command.mutable_set_replication();
+  op.set_key(request.key());
+  op.set_wanted_replicas(ReplicasOf(request.wanted_replicas(), settings).wanted);
+  op.set_replica_source(SourceOfRequested(request.wanted_replicas()));
   return command;
 }
 

@@ -39,6 +39,16 @@ void ToProtos(const MetadataList& metadata, google::protobuf::RepeatedPtrField<E
   }
 }
 
+// Appends them too. Both hold messages with a name and a value.
+template <typename From, typename To>
+void CopyMetadata(const From& from, To& to) {
+  for (const auto& entry : from) {
+    auto& copy = *to.Add();
+    copy.set_name(entry.name());
+    copy.set_value(entry.value());
+  }
+}
+
 // What the leader adds to a mutation; part of the command, not of its fingerprint.
 struct CommandContext {
   uint64_t wall_unix_ms = 0;
@@ -67,8 +77,6 @@ mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
                         const CommandContext& context);
 mlog::Command ToCommand(ShardId shard, const v1::SetObjectLockRequest& request,
                         const CommandContext& context);
-mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request);
-// Also for requests with follow_default.
 mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request,
                         const v1::Settings& settings);
 mlog::Command ToCommand(ShardId shard, const v1::BeginUploadRequest& request, uint32_t wanted,

@@ -11,7 +11,6 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
-#include "common/types/cluster/shard_config.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/group_image.h"
@@ -266,16 +265,14 @@ bool ParseShardImageName(absl::string_view name, ShardId& id) {
   uint32_t number = 0;
   if (!absl::ConsumePrefix(&name, "shard-") || !absl::SimpleAtoi(name, &number)) return false;
   id = ShardId(number);
-  return ShardImageName(id) == absl::StrCat("shard-", name);
+  return ImageNameOfShard(id) == absl::StrCat("shard-", name);
 }
 
 }  // namespace
 
-std::string ShardImageName(ShardId id) { return ImageNameOfShard(id); }
-
 std::vector<std::string> MasterMachine::ImageNames() const {
   std::vector<std::string> names = {kGroupImage};
-  for (const auto& [id, slot] : shards_) names.push_back(ShardImageName(id));
+  for (const auto& [id, slot] : shards_) names.push_back(ImageNameOfShard(id));
   return names;
 }
 
@@ -296,7 +293,8 @@ StateMachine::NamedImages MasterMachine::BeginAllImages() const {
   NamedImages images;
   images.emplace_back(kGroupImage, BeginGroupImage(shares_rules_));
   for (const auto& [id, slot] : shards_) {
-    images.emplace_back(ShardImageName(id), slot->shard.BeginImage(StampOf(*slot, shares_rules_)));
+    images.emplace_back(ImageNameOfShard(id),
+                        slot->shard.BeginImage(StampOf(*slot, shares_rules_)));
   }
   return images;
 }
@@ -314,7 +312,7 @@ std::optional<MachineCheckpoint> MasterMachine::BeginCheckpoint() {
   std::vector<ObjectDatabase::OwnedTable> tables;
   for (const auto& [id, slot] : shards_) {
     checkpoint.images.emplace_back(
-        ShardImageName(id), slot->shard.BeginCheckpoint(StampOf(*slot, shares_rules_), tables));
+        ImageNameOfShard(id), slot->shard.BeginCheckpoint(StampOf(*slot, shares_rules_), tables));
   }
   checkpoint.write_tables = database_->BeginCheckpoint(tables);
   converted_ = false;

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/raft/state_machine.h"
+#include "common/types/cluster/shard_config.h"
 #include "common/types/command_schema.h"
 #include "common/types/ids.h"
 #include "services/master/metadata/chunks/chunk_catalog.h"
@@ -292,9 +293,6 @@ class MasterMachine : public StateMachine {
   uint64_t checkpoint_chunks_ = 0;  // in the last one that was begun
   std::map<ShardId, std::unique_ptr<Slot>> shards_;
 };
-
-// "shard-00042".
-std::string ShardImageName(ShardId id);
 
 // The schema of master_log::Entry, with the feature levels of new commands and fields.
 const CommandSchema& LogSchema();

@@ -31,6 +31,14 @@ mlog::Result Refusal(const absl::Status& status);
 // The status a caller sees, with the configuration number as hint for WRONG_GROUP.
 absl::Status ToStatus(const mlog::Result& result);
 
+// An error that tells the caller when to try again.
+inline absl::Status RetryError(v1::Reason reason, absl::string_view text, uint32_t after_ms) {
+  v1::ErrorDetail detail;
+  detail.set_reason(reason);
+  detail.set_retry_after_ms(after_ms);
+  return MakeError(detail, text);
+}
+
 // For one of several outcomes in a response.
 template <typename Outcome>
 void SetStatus(const absl::Status& status, Outcome& outcome) {

@@ -119,7 +119,7 @@ void HistoryGroups::Migrate(const std::function<void()>& meanwhile) {
     mlog::Command command = ForShard(shard);
     mlog::Command::ReceiveShard& receive = *command.mutable_receive_shard();
     receive.set_version(version_);
-    receive.set_data(from.members[1]->TakeImage(master::ShardImageName(ShardId(shard))));
+    receive.set_data(from.members[1]->TakeImage(ImageNameOfShard(ShardId(shard))));
     receive.set_last(true);
     receive.set_crc32c(digests.emplace_back(ComputeCrc32c(receive.data()).value));
     expect(to, command);
@@ -154,7 +154,7 @@ void HistoryGroups::Migrate(const std::function<void()>& meanwhile) {
 HistoryGroups::Backup HistoryGroups::Save() const {
   Backup backup;
   for (uint32_t shard = 0; shard < kShards; ++shard) {
-    backup.push_back(machine(true).TakeImage(master::ShardImageName(ShardId(shard))));
+    backup.push_back(machine(true).TakeImage(ImageNameOfShard(ShardId(shard))));
   }
   return backup;
 }
@@ -166,7 +166,7 @@ void HistoryGroups::Restore(const Backup& backup, uint64_t unix_ms) {
         backup[shard], {.now = absl::FromUnixMillis(static_cast<int64_t>(unix_ms))},
         [](const std::string&) { return false; });
     CHECK_OK(rebased.status());
-    images[master::ShardImageName(ShardId(shard))] = *rebased;
+    images[ImageNameOfShard(ShardId(shard))] = *rebased;
   }
   for (const auto& member : groups_.at(owner_).members) Load(*member, images);
   sessions_.clear();

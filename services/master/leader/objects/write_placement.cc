@@ -79,10 +79,8 @@ absl::StatusOr<Chains> Leader::PlaceAnywhere(const PlacementRequest& request,
                    safety.Candidates(request.write(), request.avoid_server_ids, Now(), rng_));
   bundles.KeepWorkingSpace(candidates);
   if (!headroom.Admit(candidates, request.wanted_replicas)) {
-    v1::ErrorDetail detail;
-    detail.set_reason(v1::REASON_NO_SPACE);
-    detail.set_retry_after_ms(100);  // so that the writer does not call ReclaimSpace
-    return MakeError(detail, "the space of deleted objects is being reclaimed");
+    // With a delay, so that the writer does not call ReclaimSpace.
+    return RetryError(v1::REASON_NO_SPACE, "the space of deleted objects is being reclaimed", 100);
   }
   space.OnPlacement(candidates, wish);
   const uint64_t bytes = uint64_t{request.chunk_bytes} * wish.chunk_count;

@@ -10,6 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "services/master/metadata/results.h"
 
 namespace ballast::master {
 namespace {
@@ -24,10 +25,7 @@ absl::Status ChunkNotFound() {
 }
 absl::Status NoSource() { return Failed("no replica is left to copy from"); }
 absl::Status Overloaded(absl::string_view why) {
-  v1::ErrorDetail detail;
-  detail.set_reason(v1::REASON_OVERLOADED);
-  detail.set_retry_after_ms(1000);
-  return MakeError(detail, why);
+  return RetryError(v1::REASON_OVERLOADED, why, 1000);
 }
 // Not an outcome: the task waits.
 absl::Status Wait(absl::string_view for_what) {

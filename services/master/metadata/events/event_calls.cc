@@ -12,6 +12,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/objects/events.h"
 #include "common/types/objects/key.h"
+#include "services/master/metadata/commands.h"
 #include "services/master/metadata/objects/version_commands.h"
 
 namespace ballast::master {
@@ -185,11 +186,7 @@ void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event)
   event.set_shard(shard.value());
   event.set_sequence(queued.sequence());
   CopyEvent(queued, event);
-  for (const mlog::QueuedEvent::Entry& entry : queued.metadata()) {
-    v1::UserMetadata& copy = *event.add_metadata();
-    copy.set_name(entry.name());
-    copy.set_value(entry.value());
-  }
+  CopyMetadata(queued.metadata(), *event.mutable_metadata());
 }
 
 void ReadEvents(const MasterMachine& machine, const v1::FetchEventsRequest& request,

@@ -8,6 +8,7 @@
 #include "common/types/objects/events.h"
 #include "common/types/objects/forks.h"
 #include "common/types/objects/storage_class.h"
+#include "services/master/metadata/commands.h"
 #include "services/master/metadata/events/pending_keys.h"
 #include "services/master/metadata/results.h"
 
@@ -143,11 +144,7 @@ void CopyVersionOptions(const v1::DeleteObjectRequest& request, mlog::Command& c
   options.set_if_noncurrent_unix_ms(request.expiry().noncurrent_unix_ms());
   options.set_if_newer_noncurrent_min(request.expiry().newer_noncurrent_min());
   options.set_if_sole_entry(request.expiry().sole_entry());
-  for (const v1::UserMetadata& entry : request.expiry().metadata()) {
-    mlog::Metadata& copy = *options.add_if_metadata();
-    copy.set_name(entry.name());
-    copy.set_value(entry.value());
-  }
+  CopyMetadata(request.expiry().metadata(), *options.mutable_if_metadata());
 }
 
 mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {

@@ -31,36 +31,15 @@
 namespace ballast::master {
 namespace {
 
-// WRITES_PAUSED or STORE_MOVED if the fence refuses the command. Part of what the log means
-// (docs/design/replication.md#switching-stores).
-absl::Status CheckPassesFence(const v1::master_log::WriteFence& fence,
-                              const v1::master_log::Command& command,
-                              absl::FunctionRef<bool(absl::string_view bucket)> has_rules);
-
 // Empty for a command that changes nothing that replication sends. Beginning a write changes
 // nothing either, but refusing it saves the client the transfer.
 absl::string_view FencedKeyOf(const mlog::Command& command) {
-  switch (command.op_case()) {
-    case mlog::Command::kPutInline:
-      return command.put_inline().key();
-    case mlog::Command::kBeginWrite:
-      return command.begin_write().key();
-    case mlog::Command::kBeginUpload:
-      return command.begin_upload().key();
-    case mlog::Command::kCommit:
-      return command.commit().key();
-    case mlog::Command::kUpdateMetadata:
-      return command.update_metadata().key();
-    case mlog::Command::kSetObjectLock:
-      return command.set_object_lock().key();
-    case mlog::Command::kRestoreDeleted:
-      return command.restore_deleted().key();
-    case mlog::Command::kDeleteObject:
-      if (command.event_origin().type() == mlog::EVENT_TYPE_EXPIRY) return "";
-      return command.delete_object().key();
-    default:
-      return "";
-  }
+  if (command.has_begin_write()) return command.begin_write().key();
+  if (command.has_begin_upload()) return command.begin_upload().key();
+  const bool expires =
+      command.has_delete_object() && command.event_origin().type() == mlog::EVENT_TYPE_EXPIRY;
+  if (expires || command.has_set_replication()) return "";
+  return ChangedKey(command);
 }
 
 // A bucket's own records belong to it, and other reserved keys to no bucket.
@@ -79,6 +58,8 @@ bool FenceCovers(const mlog::WriteFence& fence, absl::string_view bucket) {
   return fence.buckets().empty() ? !has(fence.open_buckets()) : has(fence.buckets());
 }
 
+// WRITES_PAUSED or STORE_MOVED if the fence refuses the command. Part of what the log means
+// (docs/design/replication.md#switching-stores).
 absl::Status CheckPassesFence(const mlog::WriteFence& fence, const mlog::Command& command,
                               absl::FunctionRef<bool(absl::string_view bucket)> has_rules) {
   const auto state = static_cast<v1::WriteFence::State>(fence.state());
@@ -130,12 +111,6 @@ bool ChangesOnlyTagsOrAcl(const mlog::Command::UpdateMetadata& op) {
          });
 }
 
-}  // namespace
-
-// The list of entries that each key has, and every change to it.
-
-namespace {
-
 bool NamesLock(const mlog::VersionOptions& options) {
   return options.has_retention_mode() || options.legal_hold() != mlog::LEGAL_HOLD_UNSPECIFIED;
 }
@@ -170,6 +145,8 @@ void Backdate(const mlog::VersionOptions& options, const ObjectRecord* previous,
 }
 
 }  // namespace
+
+// The list of entries that each key has, and every change to it.
 
 const mlog::BucketRules* Shard::RulesOf(absl::string_view key) const {
   const mlog::BucketRules* const rules = FindRules(BucketOfKey(key));
@@ -509,9 +486,7 @@ mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {
   const mlog::Command::UpdateMetadata& op = command.update_metadata();
   if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
   const ObjectRecord* const object = TargetOf(op.key(), command.version());
-  if (object == nullptr || object->is_delete_marker()) {
-    return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object");
-  }
+  if (object == nullptr || object->is_delete_marker()) return NoSuchObject();
   if (!Matches(op, object)) return GenerationMismatch();
   const mlog::BucketRules* const rules = RulesOf(op.key());
   const bool immutable = object->version_id() != 0 || object->in_history() ||

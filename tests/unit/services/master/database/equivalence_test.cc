@@ -333,7 +333,7 @@ TEST_P(EquivalenceTest, ThePastIsTheSameAndIsPrefetched) {
 TEST_P(EquivalenceTest, AnImageKeepsItsMomentWhileTheShardChangesAndIsReset) {
   Configure({1, 1, 1, 1});
   for (int i = 0; i < 400; i += 2) Put(absl::StrCat("k", i));
-  const std::string name = ShardImageName(ShardId(2));
+  const std::string name = ImageNameOfShard(ShardId(2));
   const std::string expected = memory_.TakeImage(name);
   const std::unique_ptr<ImagePieces> pieces = stored_.BeginImage(name);
   std::string image = pieces->Next(200);
@@ -345,7 +345,7 @@ TEST_P(EquivalenceTest, AnImageKeepsItsMomentWhileTheShardChangesAndIsReset) {
 
 TEST_P(EquivalenceTest, TheRecordsOfAReplacedShardAreSweptEvenAfterARestart) {
   Configure({1, 1, 1, 1});
-  const std::string name = ShardImageName(ShardId(1));
+  const std::string name = ImageNameOfShard(ShardId(1));
   const std::string empty = stored_.TakeImage(name);
   for (int i = 0; i < 2000; ++i) Put(absl::StrCat("k", i));
   ASSERT_OK(stored_.RestoreImage(name, empty));
@@ -361,7 +361,7 @@ TEST_P(EquivalenceTest, TheRecordsOfAReplacedShardAreSweptEvenAfterARestart) {
 TEST_P(EquivalenceTest, AnImageOfACheckpointIsRefusedWithoutItsDatabase) {
   Configure({1, 1, 1, 1});
   Put(KeyIn(0, kShards));
-  const std::string name = ShardImageName(ShardId(0));
+  const std::string name = ImageNameOfShard(ShardId(0));
   const Images checkpoint = TakeCheckpoint();
   EXPECT_TRUE(absl::IsDataLoss(stored_.RestoreImage(name, checkpoint.at(name))));
   EXPECT_TRUE(absl::IsDataLoss(memory_.RestoreImage(name, checkpoint.at(name))));

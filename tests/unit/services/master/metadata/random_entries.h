@@ -141,7 +141,7 @@ class RandomEntries {
     open.set_shard(number);
     open.mutable_open_session();
     other.Apply(open);
-    return other.machine.TakeImage(ShardImageName(ShardId(number)));
+    return other.machine.TakeImage(ImageNameOfShard(ShardId(number)));
   }
 
   mlog::Command ClientCommand(uint64_t kind) {

@@ -26,7 +26,7 @@ mlog::Command InShard(uint32_t shard) {
 
 // What a shard holds, without how it stands here.
 std::string Content(const TestMachine& m, uint32_t shard) {
-  const std::string image = m.machine.TakeImage(ShardImageName(ShardId(shard)));
+  const std::string image = m.machine.TakeImage(ImageNameOfShard(ShardId(shard)));
   ImageReader reader(image);
   mlog::ImageRecord record;
   std::string content;
@@ -50,7 +50,7 @@ std::string Content(const TestMachine& m, uint32_t shard) {
 struct Fetch {
   explicit Fetch(TestMachine& from, uint32_t moved)
       : shard(moved),
-        image(from.machine.TakeImage(ShardImageName(ShardId(moved)))),
+        image(from.machine.TakeImage(ImageNameOfShard(ShardId(moved)))),
         digest(ComputeCrc32c(image).value) {
     from.machine.SetTap([this](ShardId id, uint64_t now_ms, const mlog::Command& command) {
       if (id.value() != shard) return;
@@ -310,8 +310,8 @@ TEST_F(CancelledMoveTest, AFrozenShardIsServedAgainWhenTheReceiverHasNothing) {
   EXPECT_THAT(from_.Apply(Keep(2)), RefusedFor(v1::REASON_WRONG_GROUP)) << "not cancelled";
   ASSERT_THAT(Cancel(from_), Succeeded());
   EXPECT_FALSE(from_.shard().serving()) << "the receiver may have it";
-  const std::string image = from_.machine.TakeImage(ShardImageName(ShardId(0)));
-  ASSERT_OK(from_.machine.RestoreImage(ShardImageName(ShardId(0)), image));
+  const std::string image = from_.machine.TakeImage(ImageNameOfShard(ShardId(0)));
+  ASSERT_OK(from_.machine.RestoreImage(ImageNameOfShard(ShardId(0)), image));
   EXPECT_THAT(from_.Apply(Keep(2)), RefusedFor(v1::REASON_WRONG_GROUP)) << "another cancel";
   ASSERT_THAT(from_.Apply(Keep(3)), Succeeded());
   EXPECT_THAT(from_.Apply(Keep(3)), Succeeded()) << "said again";

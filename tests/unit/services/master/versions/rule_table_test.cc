@@ -111,7 +111,7 @@ class SharedRulesModel {
         ASSERT_NE(rules.Find(one->bucket()), nullptr);
         ASSERT_EQ(rules.Find(one->bucket())->SerializeAsString(), one->SerializeAsString());
       }
-      ASSERT_TRUE(group_.machine.TakeImage(ShardImageName(shard.id())) ==
+      ASSERT_TRUE(group_.machine.TakeImage(ImageNameOfShard(shard.id())) ==
                   shard.BeginImage({RaftIndex(group_.last_index), group_.now_ms})->Next(SIZE_MAX));
     }
   }
