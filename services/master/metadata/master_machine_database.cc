@@ -31,6 +31,29 @@ constexpr uint64_t kSalvageRestFactor = 20;  // an attempt blocks all requests
 // of less than 3,000 versioned buckets.
 constexpr uint64_t kFollowersPerChange = 16;
 
+// One line for each command or field added after level 13, such as {"Command.new_command", 15}.
+// See "Adding a command or field" in docs/design/requests.md.
+std::vector<GatedField> GatedFields() {
+  return {
+      {"BucketRules.encrypted", 14},
+      {"BucketRules.fork", 14},
+      {"Command.Commit.part_digests", 14},
+      {"Snapshots.Snapshot.fork", 14},
+      {"Snapshots.Snapshot.like_id", 14},
+      {"Snapshots.Snapshot.unix_ms", 14},
+      {"VersionOptions.copies_inherited", 14},
+      {"VersionOptions.inherits", 14},
+      {"VersionOptions.removes_whiteout", 14},
+      {"BucketRules.storage_class", 14},
+      {"Command.BeginUpload.storage_class", 14},
+      {"Command.BeginWrite.storage_class", 14},
+      {"Command.ConvertChunk.storage_class", 14},
+      {"Command.Delete.lost", 14},
+      {"Command.FollowDefaultReplicas.storage_class", 14},
+      {"Command.UpdateMetadata.transition", 14},
+  };
+}
+
 }  // namespace
 
 void MasterMachine::UseTables(std::shared_ptr<store::TableDirectory> directory) {
@@ -246,33 +269,6 @@ mlog::Result MasterMachine::SetGroupRules(mlog::Command command, RaftIndex index
   if (refusal.code() != 0) return refusal;
   return result;
 }
-
-namespace {
-
-// One line for each command or field added after level 13, such as {"Command.new_command", 15}.
-// See "Adding a command or field" in docs/design/requests.md.
-std::vector<GatedField> GatedFields() {
-  return {
-      {"BucketRules.encrypted", 14},
-      {"BucketRules.fork", 14},
-      {"Command.Commit.part_digests", 14},
-      {"Snapshots.Snapshot.fork", 14},
-      {"Snapshots.Snapshot.like_id", 14},
-      {"Snapshots.Snapshot.unix_ms", 14},
-      {"VersionOptions.copies_inherited", 14},
-      {"VersionOptions.inherits", 14},
-      {"VersionOptions.removes_whiteout", 14},
-      {"BucketRules.storage_class", 14},
-      {"Command.BeginUpload.storage_class", 14},
-      {"Command.BeginWrite.storage_class", 14},
-      {"Command.ConvertChunk.storage_class", 14},
-      {"Command.Delete.lost", 14},
-      {"Command.FollowDefaultReplicas.storage_class", 14},
-      {"Command.UpdateMetadata.transition", 14},
-  };
-}
-
-}  // namespace
 
 const CommandSchema& LogSchema() {
   static const auto* const kSchema =

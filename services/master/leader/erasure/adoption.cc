@@ -20,6 +20,42 @@ constexpr uint32_t kFragmentBytesMin = kCodedChunkBytesMin / kDataFragmentsMax /
 constexpr absl::Duration kLabelTimeout = absl::Seconds(30);
 constexpr size_t kAdoptionsPerSearchMax = 512;
 
+constexpr absl::Duration kParitySearchTimeout = absl::Seconds(30);  // without any response
+constexpr size_t kTrailerReadsMax = 128;
+constexpr int kParityJobsMax = 16;
+constexpr int kParityRetryIntervalsMax = 1024;
+constexpr int kSpaceRetryIntervals = 4;
+
+// A job that found no space stays in the search, without orders, until its shard is planned again.
+constexpr auto kIsJobRunning = [](const auto& job) { return !job.orders.empty(); };
+
+template <typename Search>
+bool IsSearchRunning(const std::optional<Search>& search) {
+  return search.has_value() &&
+         (!search->unanswered.empty() || !search->trailers.empty() || !search->waiting.empty() ||
+          search->logging > 0 || absl::c_any_of(search->jobs, kIsJobRunning));
+}
+
+ShardId ShardOfStray(const StrayBundle& found) {
+  return ChunkHandle(found.bundle.pieces(0).handle()).shard();
+}
+
+auto WaitsForSpaceIn(ShardId shard) {
+  return
+      [shard](const auto& job) { return !kIsJobRunning(job) && ShardOfStray(job.found) == shard; };
+}
+
+bool IsMoreThanHalfFull(const ClusterView& view) {
+  uint64_t capacity = 0;
+  uint64_t writable = 0;
+  for (const ServerView& server : view.servers()) {
+    if (!server.accepts) continue;
+    capacity += server.capacity_bytes;
+    writable += server.writable_bytes();
+  }
+  return writable < capacity / 2;
+}
+
 }  // namespace
 
 StripeAdoption::StripeAdoption(Leader& leader)
@@ -227,46 +263,6 @@ void StripeAdoption::Finish() {
                step_.Soon();
              }));
 }
-
-namespace {
-
-constexpr absl::Duration kParitySearchTimeout = absl::Seconds(30);  // without any response
-constexpr size_t kTrailerReadsMax = 128;
-constexpr int kParityJobsMax = 16;
-constexpr int kParityRetryIntervalsMax = 1024;
-constexpr int kSpaceRetryIntervals = 4;
-
-// A job that found no space stays in the search, without orders, until its shard is planned again.
-constexpr auto kIsJobRunning = [](const auto& job) { return !job.orders.empty(); };
-
-template <typename Search>
-bool IsSearchRunning(const std::optional<Search>& search) {
-  return search.has_value() &&
-         (!search->unanswered.empty() || !search->trailers.empty() || !search->waiting.empty() ||
-          search->logging > 0 || absl::c_any_of(search->jobs, kIsJobRunning));
-}
-
-ShardId ShardOfStray(const StrayBundle& found) {
-  return ChunkHandle(found.bundle.pieces(0).handle()).shard();
-}
-
-auto WaitsForSpaceIn(ShardId shard) {
-  return
-      [shard](const auto& job) { return !kIsJobRunning(job) && ShardOfStray(job.found) == shard; };
-}
-
-bool IsMoreThanHalfFull(const ClusterView& view) {
-  uint64_t capacity = 0;
-  uint64_t writable = 0;
-  for (const ServerView& server : view.servers()) {
-    if (!server.accepts) continue;
-    capacity += server.capacity_bytes;
-    writable += server.writable_bytes();
-  }
-  return writable < capacity / 2;
-}
-
-}  // namespace
 
 ParityAdoption::ParityAdoption(Leader& leader)
     : leader_(leader), step_(leader.executor(), [this] { Step(); }) {}

@@ -27,6 +27,37 @@ constexpr uint64_t kScanAheadKeys = 1024;
 // The default window gives way when the metadata's disk has less free space than its entries take, and less than this.
 constexpr uint64_t kAmpleFreeBytes = GiB(1);
 
+constexpr absl::Duration kClockTick = absl::Seconds(1);
+
+void AddExpiryDelays(const Shard& shard, uint64_t now_ms, uint64_t default_window_ms,
+                     v1::ExpiryDelays& delays) {
+  const ClockPeriods& periods = shard.clock_periods();
+  const auto longer = [&](uint64_t known_ms, uint64_t since_clock_ms) {
+    const uint64_t delay_ms = periods.UncountedSince(since_clock_ms);
+    return delay_ms < kExpiryDelayMsMin ? known_ms : std::max(known_ms, delay_ms);
+  };
+  for (const mlog::ClockPeriod& period : periods.periods()) {
+    const uint64_t end_ms = period.end_clock_ms();
+    if (period.retained_until_clock_ms() > shard.ClockAt(now_ms) + periods.DowntimeSince(end_ms)) {
+      delays.set_retention_ms(longer(delays.retention_ms(), end_ms));
+    }
+  }
+  for (const auto& [id, state] : shard.deleted().states()) {
+    const uint64_t window_ms = state.has_window_ms() ? state.window_ms() : default_window_ms;
+    // A short window ends soon anyway.
+    if (state.records() > 0 && !state.retained() && window_ms >= kExpiryDelayMsMin) {
+      delays.set_undo_ms(longer(delays.undo_ms(), state.oldest_clock_ms()));
+    }
+  }
+  shard.drafts().ForEachUpload("", DraftId(), [&](const Draft& upload) {
+    const uint64_t since_ms = shard.ClockAt(upload.renewed_ms);
+    if (shard.IsDue(upload, now_ms + periods.UncountedSince(since_ms))) {
+      delays.set_uploads_ms(longer(delays.uploads_ms(), since_ms));
+    }
+    return true;
+  });
+}
+
 }  // namespace
 
 void HistoryLoop::Start() { tick_.After(kHistoryTick); }
@@ -117,41 +148,6 @@ void HistoryLoop::RunRound() {
     if (absl::c_all_of(results, WasExecuted)) RunRound();
   }));
 }
-
-namespace {
-
-constexpr absl::Duration kClockTick = absl::Seconds(1);
-
-void AddExpiryDelays(const Shard& shard, uint64_t now_ms, uint64_t default_window_ms,
-                     v1::ExpiryDelays& delays) {
-  const ClockPeriods& periods = shard.clock_periods();
-  const auto longer = [&](uint64_t known_ms, uint64_t since_clock_ms) {
-    const uint64_t delay_ms = periods.UncountedSince(since_clock_ms);
-    return delay_ms < kExpiryDelayMsMin ? known_ms : std::max(known_ms, delay_ms);
-  };
-  for (const mlog::ClockPeriod& period : periods.periods()) {
-    const uint64_t end_ms = period.end_clock_ms();
-    if (period.retained_until_clock_ms() > shard.ClockAt(now_ms) + periods.DowntimeSince(end_ms)) {
-      delays.set_retention_ms(longer(delays.retention_ms(), end_ms));
-    }
-  }
-  for (const auto& [id, state] : shard.deleted().states()) {
-    const uint64_t window_ms = state.has_window_ms() ? state.window_ms() : default_window_ms;
-    // A short window ends soon anyway.
-    if (state.records() > 0 && !state.retained() && window_ms >= kExpiryDelayMsMin) {
-      delays.set_undo_ms(longer(delays.undo_ms(), state.oldest_clock_ms()));
-    }
-  }
-  shard.drafts().ForEachUpload("", DraftId(), [&](const Draft& upload) {
-    const uint64_t since_ms = shard.ClockAt(upload.renewed_ms);
-    if (shard.IsDue(upload, now_ms + periods.UncountedSince(since_ms))) {
-      delays.set_uploads_ms(longer(delays.uploads_ms(), since_ms));
-    }
-    return true;
-  });
-}
-
-}  // namespace
 
 ClockLoop::ClockLoop(Executor& executor, Clock& clock, const MasterMachine& machine,
                      Proposer& proposer, WallReader read)

@@ -125,6 +125,39 @@ class LeaderCopyView final : public CopyView {
   Fleet& fleet_;
 };
 
+constexpr int kMovesMax = 1024;
+
+struct Gathering {
+  v1::MoveReplicasResponse* response = nullptr;
+  int missing = 0;
+  absl::AnyInvocable<void(absl::Status)> done;
+  bool some_begun = false;    // certainly
+  absl::Status failure = {};  // of the call
+};
+
+void Take(Gathering& gathering, int index, absl::StatusOr<CopyOutcome> outcome) {
+  if (!outcome.ok()) {
+    const bool unknown = ReasonOf(outcome.status()) == v1::REASON_OUTCOME_UNKNOWN;
+    if (gathering.failure.ok() || unknown) {
+      gathering.failure = outcome.status();
+    }
+  } else {
+    const absl::Status& status = outcome->status;
+    v1::MoveReplicasResponse::Outcome& entry = *gathering.response->mutable_outcomes(index);
+    entry.set_bytes_copied(outcome->bytes_copied);
+    SetStatus(status, entry);
+    gathering.some_begun |= status.ok() || outcome->bytes_copied > 0;
+  }
+  if (--gathering.missing > 0) {
+    return;
+  }
+  if (!gathering.failure.ok() && gathering.some_begun) {
+    gathering.failure = MakeError(v1::REASON_OUTCOME_UNKNOWN,
+                                  "the leader changed after some of the moves were made");
+  }
+  gathering.done(gathering.failure);
+}
+
 }  // namespace
 
 CopyDriver::CopyDriver(Leader& leader)
@@ -431,43 +464,6 @@ void CopyDriver::ProposeTrimEnd(const TrimStep& step) {
         step_.Soon();
       }));
 }
-
-namespace {
-
-constexpr int kMovesMax = 1024;
-
-struct Gathering {
-  v1::MoveReplicasResponse* response = nullptr;
-  int missing = 0;
-  absl::AnyInvocable<void(absl::Status)> done;
-  bool some_begun = false;    // certainly
-  absl::Status failure = {};  // of the call
-};
-
-void Take(Gathering& gathering, int index, absl::StatusOr<CopyOutcome> outcome) {
-  if (!outcome.ok()) {
-    const bool unknown = ReasonOf(outcome.status()) == v1::REASON_OUTCOME_UNKNOWN;
-    if (gathering.failure.ok() || unknown) {
-      gathering.failure = outcome.status();
-    }
-  } else {
-    const absl::Status& status = outcome->status;
-    v1::MoveReplicasResponse::Outcome& entry = *gathering.response->mutable_outcomes(index);
-    entry.set_bytes_copied(outcome->bytes_copied);
-    SetStatus(status, entry);
-    gathering.some_begun |= status.ok() || outcome->bytes_copied > 0;
-  }
-  if (--gathering.missing > 0) {
-    return;
-  }
-  if (!gathering.failure.ok() && gathering.some_begun) {
-    gathering.failure = MakeError(v1::REASON_OUTCOME_UNKNOWN,
-                                  "the leader changed after some of the moves were made");
-  }
-  gathering.done(gathering.failure);
-}
-
-}  // namespace
 
 absl::Status Check(const v1::MoveReplicasRequest& request) {
   if (request.moves_size() == 0 || request.moves_size() > kMovesMax) {

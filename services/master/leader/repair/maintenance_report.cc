@@ -35,6 +35,54 @@ std::optional<double> SecondsAt(uint64_t mbps, double bytes) {
                    : std::optional<double>(bytes / (static_cast<double>(mbps) * kMegabyte));
 }
 
+v1::Liveness ToProto(LivenessState state) {
+  switch (state) {
+    case LivenessState::kUnknown:
+      return v1::LIVENESS_UNKNOWN;
+    case LivenessState::kAlive:
+      return v1::LIVENESS_ALIVE;
+    case LivenessState::kSuspect:
+      return v1::LIVENESS_SUSPECT;
+    case LivenessState::kDead:
+      return v1::LIVENESS_DEAD;
+  }
+  return v1::LIVENESS_UNSPECIFIED;
+}
+
+std::string HealthText(const ServerReport& report) {
+  if (!report.health_text.empty()) {
+    return report.health_text;
+  }
+  switch (report.health) {
+    case v1::SERVER_HEALTH_OK:
+      return "ok";
+    case v1::SERVER_HEALTH_LOADING:
+      return "loading";
+    case v1::SERVER_HEALTH_DEGRADED:
+      return "degraded";
+    case v1::SERVER_HEALTH_STOPPING:
+      return "stopping";
+    case v1::SERVER_HEALTH_FAILED:
+      return "its disk has failed";
+    default:
+      return "";
+  }
+}
+
+std::string HandleStandingText(HandleStanding standing) {
+  switch (standing) {
+    case HandleStanding::kNotOurs:
+      return "of a shard that this group does not serve";
+    case HandleStanding::kReferenced:
+      return "in use";
+    case HandleStanding::kGarbage:
+      return "garbage: nothing refers to it any more; its replicas are being deleted";
+    case HandleStanding::kUnaccounted:
+      return "quarantined: not in the metadata; kept";
+  }
+  return "";
+}
+
 }  // namespace
 
 v1::GetMaintenanceResponse MaintenanceReport::State(uint32_t moves_shown) {
@@ -402,58 +450,6 @@ v1::CheckBalanceResponse MaintenanceReport::Balance() {
 }
 
 // What MaintenanceReport says of one server or chunk.
-
-namespace {
-
-v1::Liveness ToProto(LivenessState state) {
-  switch (state) {
-    case LivenessState::kUnknown:
-      return v1::LIVENESS_UNKNOWN;
-    case LivenessState::kAlive:
-      return v1::LIVENESS_ALIVE;
-    case LivenessState::kSuspect:
-      return v1::LIVENESS_SUSPECT;
-    case LivenessState::kDead:
-      return v1::LIVENESS_DEAD;
-  }
-  return v1::LIVENESS_UNSPECIFIED;
-}
-
-std::string HealthText(const ServerReport& report) {
-  if (!report.health_text.empty()) {
-    return report.health_text;
-  }
-  switch (report.health) {
-    case v1::SERVER_HEALTH_OK:
-      return "ok";
-    case v1::SERVER_HEALTH_LOADING:
-      return "loading";
-    case v1::SERVER_HEALTH_DEGRADED:
-      return "degraded";
-    case v1::SERVER_HEALTH_STOPPING:
-      return "stopping";
-    case v1::SERVER_HEALTH_FAILED:
-      return "its disk has failed";
-    default:
-      return "";
-  }
-}
-
-std::string HandleStandingText(HandleStanding standing) {
-  switch (standing) {
-    case HandleStanding::kNotOurs:
-      return "of a shard that this group does not serve";
-    case HandleStanding::kReferenced:
-      return "in use";
-    case HandleStanding::kGarbage:
-      return "garbage: nothing refers to it any more; its replicas are being deleted";
-    case HandleStanding::kUnaccounted:
-      return "quarantined: not in the metadata; kept";
-  }
-  return "";
-}
-
-}  // namespace
 
 // --- servers -------------------------------------------------------------------------------------
 

@@ -63,6 +63,60 @@ absl::Status CheckOpEncrypts(const Shard& shard, const Op& op) {
   return encrypts ? absl::OkStatus() : CheckTakesPlaintext(shard, op.key());
 }
 
+absl::Status CheckNotifications(const mlog::Notifications& notifications) {
+  if (static_cast<size_t>(notifications.subscriptions_size()) > kSubscriptionsMax ||
+      notifications.ByteSizeLong() > kNotificationsBytesMax) {
+    return InvalidArgument("rules: at most 100 subscriptions of 16 KiB in all are allowed");
+  }
+  constexpr uint32_t kKnownTypes =
+      EventBit(mlog::EVENT_TYPE_EXPIRY_MARKER + 1) - EventBit(mlog::EVENT_TYPE_PUT);
+  for (const mlog::Subscription& one : notifications.subscriptions()) {
+    const bool named =
+        one.lossless() ? IsEventQueueName(one.target()) : IsEventTargetName(one.target());
+    if (!named || one.id().size() > kSubscriptionIdBytesMax || one.types() == 0 ||
+        (one.types() & ~kKnownTypes) != 0) {
+      return InvalidArgument("rules: a subscription has an invalid id, target or type");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckSnapshots(const mlog::BucketRules& rules) {
+  std::set<uint64_t> ids = {0};
+  for (const mlog::Snapshots::Snapshot& one : rules.snapshots().snapshots()) {
+    if (ids.size() > kSnapshotsMax || !ids.insert(one.id()).second ||
+        one.name().size() > kSnapshotNameBytesMax || one.fork().size() > kBucketNameBytesMax ||
+        rules.versioning() != mlog::VERSIONING_ENABLED) {
+      return InvalidArgument(
+          "rules: at most 256 snapshots with different ids are allowed, and they require "
+          "versioning");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckReplication(const mlog::ReplicationTargets& replication) {
+  std::set<uint64_t> ids = {0};
+  for (const mlog::ReplicationTargets::Target& one : replication.targets()) {
+    if (ids.size() > kReplicationTargetsMax || !ids.insert(one.id()).second ||
+        static_cast<size_t>(one.prefixes_size()) > kTargetPrefixesMax ||
+        replication.ByteSizeLong() > kReplicationTargetsBytesMax) {
+      return InvalidArgument(
+          "rules: at most 8 replication targets with different ids are allowed, with 100 prefixes "
+          "each and 16 KiB in all");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckFenceRules(const mlog::BucketRules& rules) {
+  mlog::BucketRules others = rules;
+  others.clear_fence();
+  return rules.bucket() == kWriteFenceRules && RemovesRules(others)
+             ? CheckWriteFence(rules.fence())
+             : InvalidArgument("rules: a fence must be the only rule of '.ballast'");
+}
+
 }  // namespace
 
 bool HasShardState(const RuleTable::Rules* rules) {
@@ -263,64 +317,6 @@ void SharedRules::Replace(const std::string& bucket, const Rules* rules, Tables 
   }
   Store(bucket, std::move(after));
 }
-
-namespace {
-
-absl::Status CheckNotifications(const mlog::Notifications& notifications) {
-  if (static_cast<size_t>(notifications.subscriptions_size()) > kSubscriptionsMax ||
-      notifications.ByteSizeLong() > kNotificationsBytesMax) {
-    return InvalidArgument("rules: at most 100 subscriptions of 16 KiB in all are allowed");
-  }
-  constexpr uint32_t kKnownTypes =
-      EventBit(mlog::EVENT_TYPE_EXPIRY_MARKER + 1) - EventBit(mlog::EVENT_TYPE_PUT);
-  for (const mlog::Subscription& one : notifications.subscriptions()) {
-    const bool named =
-        one.lossless() ? IsEventQueueName(one.target()) : IsEventTargetName(one.target());
-    if (!named || one.id().size() > kSubscriptionIdBytesMax || one.types() == 0 ||
-        (one.types() & ~kKnownTypes) != 0) {
-      return InvalidArgument("rules: a subscription has an invalid id, target or type");
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckSnapshots(const mlog::BucketRules& rules) {
-  std::set<uint64_t> ids = {0};
-  for (const mlog::Snapshots::Snapshot& one : rules.snapshots().snapshots()) {
-    if (ids.size() > kSnapshotsMax || !ids.insert(one.id()).second ||
-        one.name().size() > kSnapshotNameBytesMax || one.fork().size() > kBucketNameBytesMax ||
-        rules.versioning() != mlog::VERSIONING_ENABLED) {
-      return InvalidArgument(
-          "rules: at most 256 snapshots with different ids are allowed, and they require "
-          "versioning");
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckReplication(const mlog::ReplicationTargets& replication) {
-  std::set<uint64_t> ids = {0};
-  for (const mlog::ReplicationTargets::Target& one : replication.targets()) {
-    if (ids.size() > kReplicationTargetsMax || !ids.insert(one.id()).second ||
-        static_cast<size_t>(one.prefixes_size()) > kTargetPrefixesMax ||
-        replication.ByteSizeLong() > kReplicationTargetsBytesMax) {
-      return InvalidArgument(
-          "rules: at most 8 replication targets with different ids are allowed, with 100 prefixes "
-          "each and 16 KiB in all");
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckFenceRules(const mlog::BucketRules& rules) {
-  mlog::BucketRules others = rules;
-  others.clear_fence();
-  return rules.bucket() == kWriteFenceRules && RemovesRules(others)
-             ? CheckWriteFence(rules.fence())
-             : InvalidArgument("rules: a fence must be the only rule of '.ballast'");
-}
-
-}  // namespace
 
 bool RemovesRules(const mlog::BucketRules& rules) {
   if (rules.has_encrypted() || rules.has_storage_class()) return false;
