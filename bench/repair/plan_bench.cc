@@ -22,7 +22,6 @@
 #include "services/master/maintenance/balance/rebalance_episode.h"
 #include "services/master/maintenance/repair/repair_planner.h"
 #include "services/master/maintenance/repair/repair_queue.h"
-#include "services/master/metadata/chunks/chunk_catalog.h"
 #include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {

@@ -21,7 +21,7 @@
 #include "services/master/fleet/placement.h"
 #include "services/master/fleet/replica_map.h"
 #include "services/master/fleet/replica_status.h"
-#include "services/master/metadata/chunks/chunk_catalog.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 #include "services/master/metadata/objects/object_record.h"
 #include "services/master/metadata/requests.h"
 

@@ -18,7 +18,7 @@
 #include "common/types/ids.h"
 #include "protos/chunkserver_control_service.pb.h"
 #include "services/master/fleet/liveness.h"
-#include "services/master/metadata/chunks/chunk_catalog.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 

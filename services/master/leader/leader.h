@@ -90,7 +90,7 @@ class Leader final : public ChunkObserver {
   Proposer& proposer() const { return context_.proposer; }
   MachineCatalog& catalog() { return catalog_; }
   Rng& rng() { return rng_; }
-  // Whole half-lives of heat since this process began (heat.h).
+  // Whole half-lives of heat since this process began (chunk_table.h).
   uint32_t HeatEpoch() const;
   // What commands about a chunk of this shard carry.
   v1::Fence FenceOf(ShardId shard) const;

@@ -7,5 +7,4 @@ ballast_library(master_maintenance
     erasure/bundle_planner.cc erasure/conversion.cc erasure/stripe_search.cc
     repair/copy_census.cc repair/copy_scheduler.cc repair/copy_task.cc
     repair/default_replicas_planner.cc repair/repair_planner.cc repair/repair_queue.cc
-    repair/trim_planner.cc
   DEPS master_fleet)

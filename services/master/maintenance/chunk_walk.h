@@ -8,7 +8,7 @@
 #include "absl/functional/function_ref.h"
 #include "common/types/ids.h"
 #include "services/master/fleet/replica_status.h"
-#include "services/master/metadata/chunks/chunk_catalog.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 
@@ -19,7 +19,7 @@ struct ChunkWorld {
   // Null for shards that are not settled (Fleet::IsSettled): they are passed over, since
   // unknown is not lost.
   absl::FunctionRef<const ShardReports*(ShardId)> reports;
-  uint32_t heat_epoch = 0;  // heat.h
+  uint32_t heat_epoch = 0;  // chunk_table.h
 };
 
 // A walk over all chunks of a group, a bounded number at a time, in the order of handles. Chunks

@@ -17,7 +17,7 @@
 #include "services/master/fleet/liveness.h"
 #include "services/master/fleet/replica_map.h"
 #include "services/master/fleet/replica_status.h"
-#include "services/master/metadata/chunks/chunk_catalog.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 

@@ -7,7 +7,7 @@ ballast_library(master_metadata
     chunks/packed_map.cc chunks/stripe_table.cc
     database/auxiliary_table.cc database/database_salvage.cc database/object_database.cc
     database/stored_listing.cc
-    events/event_calls.cc events/pending_keys.cc events/replication_calls.cc
+    events/event_calls.cc events/pending_keys.cc
     history/as_of_reads.cc history/clock_periods.cc history/deleted_entries.cc
     objects/draft_table.cc
     objects/object_record.cc objects/object_table.cc objects/rule_table.cc objects/version_commands.cc

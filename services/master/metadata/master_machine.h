@@ -18,7 +18,7 @@
 #include "common/types/cluster/shard_config.h"
 #include "common/types/command_schema.h"
 #include "common/types/ids.h"
-#include "services/master/metadata/chunks/chunk_catalog.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 #include "services/master/metadata/objects/object_table.h"
 #include "services/master/metadata/shard/shard.h"
 

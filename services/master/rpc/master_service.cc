@@ -17,8 +17,8 @@
 #include "services/master/rpc/master_service_calls.h"
 #include "services/master/rpc/reserved_access.h"
 
-// What all calls share, sessions, batches, reads and status. Writes: master_service_writes.cc;
-// repair, rebalancing and moves: master_service_maintenance.cc.
+// What all calls share, sessions, batches, reads, writes and status.
+// Repair, rebalancing and moves: master_service_maintenance.cc.
 
 namespace ballast::master {
 

@@ -8,7 +8,6 @@
 #include "services/master/leader/objects/object_reads.h"
 #include "services/master/leader/proposer.h"
 #include "services/master/metadata/events/event_calls.h"
-#include "services/master/metadata/events/replication_calls.h"
 #include "services/master/metadata/history/as_of_reads.h"
 #include "services/master/metadata/objects/rule_table.h"
 #include "services/master/metadata/objects/version_commands.h"

@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/types/objects/buckets.h"
 #include "replication/core/key_delivery.h"
-#include "services/master/metadata/events/replication_calls.h"
+#include "services/master/metadata/events/event_calls.h"
 #include "tests/sim/history/history_world.h"
 #include "tests/sim/seeds.h"
 

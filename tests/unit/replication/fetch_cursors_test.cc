@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/events/replication_calls.h"
+#include "services/master/metadata/events/event_calls.h"
 #include "tests/unit/services/master/metadata/machine_fixture.h"
 
 namespace ballast::master {

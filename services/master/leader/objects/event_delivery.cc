@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/types/error.h"
 #include "common/types/objects/events.h"
-#include "services/master/metadata/events/replication_calls.h"
+#include "services/master/metadata/events/event_calls.h"
 
 namespace ballast::master {
 

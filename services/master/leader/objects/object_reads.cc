@@ -21,9 +21,8 @@
 #include "services/master/metadata/chunks/bundle_table.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/database/stored_listing.h"
+#include "services/master/metadata/events/event_calls.h"
 #include "services/master/metadata/events/pending_keys.h"
-#include "services/master/metadata/events/replication_calls.h"
-#include "services/master/metadata/history/as_of_reads.h"
 #include "services/master/metadata/objects/rule_table.h"
 #include "services/master/metadata/requests.h"
 

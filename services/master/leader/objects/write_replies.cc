@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/objects/write_replies.h"
 
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
-#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"

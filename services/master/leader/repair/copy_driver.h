@@ -13,7 +13,6 @@
 #include "protos/chunkserver_control_service.pb.h"
 #include "services/master/maintenance/command_ledger.h"
 #include "services/master/maintenance/repair/copy_scheduler.h"
-#include "services/master/maintenance/repair/trim_planner.h"
 
 namespace ballast::master {
 

@@ -16,7 +16,6 @@
 #include "common/types/error.h"
 #include "services/master/leader/erasure/stripe_scrub.h"
 #include "services/master/leader/leader.h"
-#include "services/master/maintenance/balance/rebalance_episode.h"
 #include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {

@@ -2,7 +2,6 @@
 #include "services/master/leader/repair/object_sweeps.h"
 
 #include <string>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"

@@ -12,7 +12,6 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/types/ids.h"
 #include "common/types/objects/storage_class.h"

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/maintenance/balance/rebalance_episode.h"
 
-#include <algorithm>
 #include <cmath>
 #include <limits>
 #include <queue>
 #include <tuple>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "common/base/check.h"

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/maintenance/erasure/bundle_planner.h"
 
-#include <algorithm>
 #include <bit>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "common/types/chunks/profile_choice.h"

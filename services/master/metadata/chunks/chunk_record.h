@@ -94,7 +94,7 @@ class ChunkRecord {
   // unknown until a slot is free.
   bool SetLiveFlags(ServerIndex server, uint8_t flags);
 
-  // How often it was read lately (heat.h), as of its page's last ChunkTable::DecayHeat. Live view.
+  // How often it was read lately (chunk_table.h), as of its page's last ChunkTable::DecayHeat. Live view.
   uint8_t heat() const { return heat_; }
 
  private:

@@ -2,7 +2,6 @@
 #include "services/master/metadata/database/database_salvage.h"
 
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"

@@ -3,7 +3,6 @@
 
 #include <limits>
 
-#include "absl/strings/match.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"

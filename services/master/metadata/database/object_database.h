@@ -23,7 +23,6 @@
 #include "common/base/varint_codec.h"
 #include "common/store/ordered_store.h"
 #include "common/types/ids.h"
-#include "services/master/metadata/history/as_of.h"
 #include "services/master/metadata/objects/object_record.h"
 
 namespace ballast::master {

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "common/base/key_ranges.h"
 #include "common/store/ordered_store.h"
-#include "services/master/metadata/history/as_of.h"
+#include "services/master/metadata/objects/object_record.h"
 #include "services/master/metadata/objects/object_table.h"
 
 namespace ballast::master {

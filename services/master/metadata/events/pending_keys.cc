@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/events/pending_keys.h"
 
-#include <algorithm>
 #include <limits>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"

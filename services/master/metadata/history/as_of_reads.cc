@@ -2,13 +2,8 @@
 #include "services/master/metadata/history/as_of_reads.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <iterator>
-#include <memory>
-#include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/match.h"
@@ -20,7 +15,6 @@
 #include "common/types/objects/buckets.h"
 #include "common/types/objects/forks.h"
 #include "common/types/objects/key.h"
-#include "services/master/metadata/database/stored_listing.h"
 #include "services/master/metadata/objects/version_commands.h"
 #include "services/master/metadata/requests.h"
 

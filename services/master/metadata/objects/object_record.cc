@@ -2,7 +2,6 @@
 #include "services/master/metadata/objects/object_record.h"
 
 #include <cstring>
-#include <limits>
 #include <new>
 
 #include "absl/strings/str_cat.h"

@@ -2,9 +2,7 @@
 #include "services/master/metadata/objects/object_table.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <string_view>
-#include <utility>
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/match.h"

@@ -20,10 +20,10 @@
 #include "services/master/metadata/chunks/runs.h"
 #include "services/master/metadata/database/auxiliary_table.h"
 #include "services/master/metadata/events/pending_keys.h"
-#include "services/master/metadata/history/as_of.h"
 #include "services/master/metadata/history/clock_periods.h"
 #include "services/master/metadata/history/deleted_entries.h"
 #include "services/master/metadata/objects/draft_table.h"
+#include "services/master/metadata/objects/object_record.h"
 #include "services/master/metadata/objects/object_table.h"
 #include "services/master/metadata/objects/rule_table.h"
 #include "services/master/metadata/results.h"
@@ -213,7 +213,7 @@ class Shard {
   void ListTables(std::vector<ObjectDatabase::OwnedTable>& tables) const;
   // Makes the shard consistent again after its auxiliary table has lost records at this time.
   void ReconcileAuxiliary(uint64_t unix_ms, uint64_t now_ms);
-  // The same for objects and versions, and records the loss (lost_entries.h). Frees no chunk, and leaves
+  // The same for objects and versions, and records the loss (database_salvage.h). Frees no chunk, and leaves
   // the counters alone, on which the rest of the log depends.
   void ReconcileEntries(const EntryLosses& losses, uint64_t unix_ms);
 
@@ -314,7 +314,7 @@ class Shard {
   uint64_t NoncurrentTime(const ObjectRecord& entry, uint64_t unix_ms) const;
   // The key's newest entry has stopped being that (1), or has become it again (-1).
   void CountHeld(const ObjectRecord& entry, int change);
-  // shard_forks.cc
+  // Forks, in shard_history.cc
   // ExecuteWithEvents, also in a fork. INHERITED, before anything has changed.
   mlog::Result ExecuteOnKey(const mlog::Command& command, uint64_t now_ms);
   // Requires: its generation is below those of the key's entries.

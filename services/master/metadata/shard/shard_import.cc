@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "services/master/metadata/chunks/bundle_table.h"
 #include "services/master/metadata/chunks/stripe_table.h"
-#include "services/master/metadata/events/pending_keys.h"
 #include "services/master/metadata/objects/object_record.h"
 #include "services/master/metadata/objects/rule_table.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Every row of the table in trim_planner.h.
-#include "services/master/maintenance/repair/trim_planner.h"
+// Every row of the table in copy_scheduler.h.
+#include "services/master/maintenance/repair/copy_scheduler.h"
 
 #include <algorithm>
 #include <functional>

@@ -7,7 +7,7 @@
 #include <set>
 #include <vector>
 
-#include "services/master/metadata/chunks/chunk_catalog.h"
+#include "services/master/metadata/chunks/chunk_table.h"
 
 namespace ballast::master {
 

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/types/objects/history.h"
 #include "gtest/gtest.h"
-#include "services/master/metadata/events/replication_calls.h"
+#include "services/master/metadata/events/event_calls.h"
 #include "tests/unit/services/master/versions/undo_fixture.h"
 
 // What the simulator of tests/sim/history/history_world.h does not reach.
