@@ -201,76 +201,53 @@ void CopyScheduler::OnLogged(CopyId id, const absl::Status& status) {
 void CopyScheduler::Step(const CopyView& view, SteadyTime now, CopyEffects& effects) {
   const std::vector<CopyId> under_way(under_way_.begin(), under_way_.end());
   for (CopyId id : under_way) {
-    Examine(id, copies_.at(id), view, now, effects);
+    if (Ending end = Examine(id, copies_.at(id), view, now, effects))
+      Finish(id, *std::move(end), now, effects);
   }
   BeginSome(view, now, effects);
 }
 
-void CopyScheduler::Examine(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,
-                            CopyEffects& effects) {
-  switch (copy.state) {
-    case State::kWaiting:
-      return;
-    case State::kOrdered:
-      ExamineOrdered(id, copy, view, now, effects);
-      return;
-    case State::kReporting:
-      ExamineReporting(id, copy, view, now, effects);
-      return;
-    case State::kLogging:
-      if (!copy.result.has_value()) {
-        return;
-      }
-      if (ReasonOf(*copy.result) == v1::REASON_OVERLOADED) {
-        copy.result.reset();
-        copy.state = State::kReporting;  // `since` stays, so that its timeout comes
-        return;
-      }
-      Finish(id,
-             copy.result->ok() && !view.FindChunk(copy.task.handle).has_value() ? ChunkNotFound()
-                                                                                : *copy.result,
-             now, effects);
-      return;
+CopyScheduler::Ending CopyScheduler::Examine(CopyId id, Copy& copy, const CopyView& view,
+                                             SteadyTime now, CopyEffects& effects) {
+  if (copy.state == State::kOrdered) return ExamineOrdered(id, copy, view, now, effects);
+  if (copy.state == State::kReporting) return ExamineReporting(id, copy, view, now, effects);
+  if (copy.state != State::kLogging || !copy.result.has_value()) return std::nullopt;
+  if (ReasonOf(*copy.result) == v1::REASON_OVERLOADED) {
+    copy.result.reset();
+    copy.state = State::kReporting;  // `since` stays, so that its timeout comes
+    return std::nullopt;
   }
+  return copy.result->ok() && !view.FindChunk(copy.task.handle).has_value() ? ChunkNotFound()
+                                                                            : *copy.result;
 }
 
-void CopyScheduler::ExamineOrdered(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,
-                                   CopyEffects& effects) {
+CopyScheduler::Ending CopyScheduler::ExamineOrdered(CopyId id, Copy& copy, const CopyView& view,
+                                                    SteadyTime now, CopyEffects& effects) {
   const std::optional<ChunkStatus> chunk = view.FindChunk(copy.task.handle);
-  if (!chunk.has_value()) {
-    Finish(id, ChunkNotFound(), now, effects);
-    return;
-  }
+  if (!chunk.has_value()) return ChunkNotFound();
   const ServerStanding target = view.FindServer(copy.task.target);
   if (copy.result.has_value()) {
     const absl::Status result = *std::exchange(copy.result, std::nullopt);
-    if (!result.ok()) {
-      Finish(id, FailureOf(result), now, effects);
-      return;
-    }
+    if (!result.ok()) return FailureOf(result);
     copy.state = State::kReporting;
     copy.since = now;
     copy.heartbeat_count = target.heartbeat_count;
-    ExamineReporting(id, copy, view, now, effects);
-    return;
+    return ExamineReporting(id, copy, view, now, effects);
   }
   if (target.gone() || target.holder != copy.holder) {
-    Finish(id, Failed(target.gone() ? "the target is gone" : "the target was restarted"), now,
-           effects);
-    return;
+    return Failed(target.gone() ? "the target is gone" : "the target was restarted");
   }
   const SourceList sources = SourcesOf(copy, *chunk);
-  if (sources.empty()) {
-    Finish(id, NoSource(), now, effects);
-  } else if (!view.IsUnderWay(copy.task.target, CommandKind::kReplicate, copy.task.handle)) {
+  if (sources.empty()) return NoSource();
+  if (!view.IsUnderWay(copy.task.target, CommandKind::kReplicate, copy.task.handle)) {
     if (copy.ordered.size() >= static_cast<size_t>(limits_.orders_max)) {
-      Finish(id, Failed("the target does not respond"), now, effects);
-    } else {
-      CountFor(copy, sources.front(), chunk->length_bytes);
-      effects.replicates.push_back({id, copy.task, chunk->length_bytes, chunk->crc32c, sources,
-                                    copy.share_ppm, /*is_first=*/false, chunk->rebuildable()});
+      return Failed("the target does not respond");
     }
+    CountFor(copy, sources.front(), chunk->length_bytes);
+    effects.replicates.push_back({id, copy.task, chunk->length_bytes, chunk->crc32c, sources,
+                                  copy.share_ppm, /*is_first=*/false, chunk->rebuildable()});
   }
+  return std::nullopt;
 }
 
 // --- reporting -----------------------------------------------------------------------------------
@@ -328,28 +305,20 @@ absl::Status CopyScheduler::JudgeTrim(const Copy& copy, const ChunkStatus& chunk
   return Wait("the verification of others");
 }
 
-void CopyScheduler::ExamineReporting(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,
-                                     CopyEffects& effects) {
+CopyScheduler::Ending CopyScheduler::ExamineReporting(CopyId id, Copy& copy, const CopyView& view,
+                                                      SteadyTime now, CopyEffects& effects) {
   const std::optional<ChunkStatus> chunk = view.FindChunk(copy.task.handle);
-  if (!chunk.has_value()) {
-    Finish(id, ChunkNotFound(), now, effects);
-    return;
-  }
+  if (!chunk.has_value()) return ChunkNotFound();
   const bool is_move = copy.task.trim_from != ServerIndex(0);
   absl::Status verdict = JudgeTarget(copy, *chunk, view, now, effects);
   if (verdict.ok() && is_move) {
     verdict = JudgeTrim(copy, *chunk, view, effects);
   }
   if (MustWait(verdict)) {
-    if (now - copy.since >= limits_.report_timeout) {
-      Finish(id, Failed(absl::StrCat("timed out waiting for ", verdict.message())), now, effects);
-    }
-    return;
+    if (now - copy.since < limits_.report_timeout) return std::nullopt;
+    return Failed(absl::StrCat("timed out waiting for ", verdict.message()));
   }
-  if (!verdict.ok()) {
-    Finish(id, std::move(verdict), now, effects);
-    return;
-  }
+  if (!verdict.ok()) return verdict;
   CopyEffects::Log log{
       id, copy.task.handle, copy.task.target, ServerIndex(0), copy.task.trim_from, copy.keep};
   const int logged = chunk->Count(
@@ -359,6 +328,7 @@ void CopyScheduler::ExamineReporting(CopyId id, Copy& copy, const CopyView& view
   }
   copy.state = State::kLogging;
   effects.logs.push_back(log);
+  return std::nullopt;
 }
 
 // --- waiting -------------------------------------------------------------------------------------

@@ -227,11 +227,13 @@ class CopyScheduler {
   // OK if the target and the first source can take the copy now, else OVERLOADED.
   absl::Status CheckSlots(const Copy& copy, const ChunkStatus& chunk, const SourceList& sources);
 
-  void Examine(CopyId id, Copy& copy, const CopyView& view, SteadyTime now, CopyEffects& effects);
-  void ExamineOrdered(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,
-                      CopyEffects& effects);
-  void ExamineReporting(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,
+  // These three return how the task has ended, if it has.
+  using Ending = std::optional<absl::Status>;
+  Ending Examine(CopyId id, Copy& copy, const CopyView& view, SteadyTime now, CopyEffects& effects);
+  Ending ExamineOrdered(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,
                         CopyEffects& effects);
+  Ending ExamineReporting(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,
+                          CopyEffects& effects);
   // What is between a reporting copy and its log entry: OK if nothing, UNAVAILABLE / NOT_READY if
   // it must be waited for, otherwise why the task fails.
   absl::Status JudgeTarget(const Copy& copy, const ChunkStatus& chunk, const CopyView& view,
