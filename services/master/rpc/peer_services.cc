@@ -323,9 +323,9 @@ struct GrpcShardPeers::State : std::enable_shared_from_this<GrpcShardPeers::Stat
     Done<Response> done;
   };
 
-  // `start(channel, call, on_done)` begins the call, whose stub must live until it ends.
-  template <typename Request, typename Response, typename Start>
-  void Run(Peer& to, const Request& request, Done<Response> done, Start start) {
+  // `method(stub, call, on_done)` begins the call. The stub lives until it ends.
+  template <typename Service, typename Request, typename Response, typename Method>
+  void Run(Peer& to, const Request& request, Done<Response> done, Method method) {
     auto call = std::make_shared<Call<Request, Response>>();
     call->request = request;
     call->done = std::move(done);
@@ -335,10 +335,11 @@ struct GrpcShardPeers::State : std::enable_shared_from_this<GrpcShardPeers::Stat
       running.insert(&call->context);
     }
     const std::string address = to.route.current();
-    start(channels.Get(address), *call,
-          [self = this->shared_from_this(), call, &to, address](const grpc::Status& status) {
-            self->Ended(call, to, address, FromGrpc(status));
-          });
+    const std::shared_ptr<typename Service::Stub> stub = Service::NewStub(channels.Get(address));
+    method(*stub->async(), *call,
+           [self = this->shared_from_this(), stub, call, &to, address](const grpc::Status& status) {
+             self->Ended(call, to, address, FromGrpc(status));
+           });
   }
 
   // On a thread of gRPC. While the executor runs: the destructor waits for us.
@@ -379,13 +380,7 @@ struct GrpcShardPeers::State : std::enable_shared_from_this<GrpcShardPeers::Stat
       });
       return;
     }
-    Run<Request, Response>(
-        *known->second, request, std::move(done),
-        [method](const std::shared_ptr<grpc::Channel>& channel, auto& call, auto on_done) {
-          const std::shared_ptr<v1::Migration::Stub> stub = v1::Migration::NewStub(channel);
-          method(*stub->async(), call,
-                 [stub, on_done](const grpc::Status& status) { on_done(status); });
-        });
+    Run<v1::Migration>(*known->second, request, std::move(done), method);
   }
 
   Executor& executor;
@@ -462,13 +457,9 @@ void GrpcShardPeers::ReleaseShard(GroupId from, const v1::ReleaseShardRequest& r
 
 void GrpcShardPeers::FinishMigrations(const v1::FinishMigrationsRequest& request,
                                       Done<v1::FinishMigrationsResponse> done) {
-  state_->Run<v1::FinishMigrationsRequest, v1::FinishMigrationsResponse>(
-      state_->shardctl, request, std::move(done),
-      [](const std::shared_ptr<grpc::Channel>& channel, auto& call, auto on_done) {
-        const std::shared_ptr<v1::ShardControl::Stub> stub = v1::ShardControl::NewStub(channel);
-        stub->async()->FinishMigrations(
-            &call.context, &call.request, &call.response,
-            [stub, on_done](const grpc::Status& status) { on_done(status); });
+  state_->Run<v1::ShardControl>(
+      state_->shardctl, request, std::move(done), [](auto& stub, auto& call, auto on_done) {
+        stub.FinishMigrations(&call.context, &call.request, &call.response, std::move(on_done));
       });
 }
 
