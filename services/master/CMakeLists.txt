@@ -8,7 +8,7 @@ add_subdirectory(leader)
 if(BALLAST_GRPC)
   ballast_library(master_server
     SOURCES
-      group_publisher.cc leader_metrics.cc options.cc server.cc
+      group_publisher.cc leader_metrics.cc server.cc
       rpc/peer_services.cc rpc/master_service.cc
       rpc/master_service_maintenance.cc rpc/master_service_versions.cc
       rpc/reserved_access.cc

@@ -76,6 +76,12 @@ std::unique_ptr<StateMachine> MakeOfflineMachine(const MemberIdentity& identity)
 
 }  // namespace
 
+absl::Status ValidateCacheBytes(uint64_t bytes) {
+  return bytes == 0 || bytes >= kCacheBytesMin
+             ? absl::OkStatus()
+             : InvalidArgument("--cache-bytes must be at least 8MiB");
+}
+
 absl::Status Format(FileSystem& fs, const Options& options) {
   MemberIdentity identity;
   identity.service = kService;

@@ -177,7 +177,7 @@ class PlantedViolationsTest(unittest.TestCase):
             ("services/master/server.cc", "client/public/client.h", True),
             ("programs/ballastd/a.cc", "gateway/embedded/a.h", True),
             ("services/master/server.cc", "tests/support/local_log.h", True),
-            ("client/a.cc", "services/master/options.h", True),
+            ("client/a.cc", "services/master/server.h", True),
             ("common/types/a.cc", "xxhash.h", False),
             ("common/raft/storage/wal.cc", "raft.h", False),
             ("gateway/protocol/request.cc", "thread", False),

@@ -20,6 +20,18 @@ constexpr absl::Duration kConfigurationRetry = absl::Milliseconds(500);
 // As long as clients avoid a server that has failed.
 constexpr absl::Duration kDoubtPeriod = absl::Seconds(30);
 
+constexpr absl::string_view kMagic = "BLSTREG1";
+constexpr size_t kCrcBytes = 4;
+
+std::string SealOf(absl::string_view bytes) {
+  const uint32_t crc = ComputeCrc32c(bytes).value;
+  std::string seal;
+  for (size_t i = 0; i < kCrcBytes; ++i) {
+    seal.push_back(static_cast<char>(crc >> (8 * i)));
+  }
+  return seal;
+}
+
 }  // namespace
 
 Member::Member(Executor& executor, Clock& clock, MasterMachine& machine, MemberOptions options)
@@ -226,22 +238,6 @@ void Member::ReportBadReplica(ChunkHandle handle, absl::string_view server_id) {
     doubted_until_[ServerIndex(server->server_index())] = clock_.SteadyNow() + kDoubtPeriod;
   }
 }
-
-namespace {
-
-constexpr absl::string_view kMagic = "BLSTREG1";
-constexpr size_t kCrcBytes = 4;
-
-std::string SealOf(absl::string_view bytes) {
-  const uint32_t crc = ComputeCrc32c(bytes).value;
-  std::string seal;
-  for (size_t i = 0; i < kCrcBytes; ++i) {
-    seal.push_back(static_cast<char>(crc >> (8 * i)));
-  }
-  return seal;
-}
-
-}  // namespace
 
 absl::Status WriteRegistryFile(FileSystem& fs, const std::string& path,
                                const v1::Registry& registry) {

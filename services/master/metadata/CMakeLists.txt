@@ -8,7 +8,7 @@ ballast_library(master_metadata
     database/auxiliary_table.cc database/database_salvage.cc database/object_database.cc
     database/stored_listing.cc
     events/event_calls.cc events/pending_keys.cc
-    history/as_of_reads.cc history/clock_periods.cc history/deleted_entries.cc
+    history/as_of_reads.cc history/deleted_entries.cc
     objects/draft_table.cc
     objects/object_record.cc objects/object_table.cc objects/rule_table.cc objects/version_commands.cc
     shard/image_records.cc shard/session_table.cc shard/shard.cc

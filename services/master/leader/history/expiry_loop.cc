@@ -53,6 +53,75 @@ std::optional<mlog::Command> PlanGraceEnd(const Shard& shard, uint64_t now_ms, u
   return command;
 }
 
+// Entries that the commands of one round may look at, and how many commands it has.
+constexpr size_t kEntriesPerRound = DoomedList::kDueByMax;
+constexpr size_t kCommandsPerRound = 256;
+// Choosing so many takes some milliseconds.
+constexpr size_t kOldestEntriesMax = 50'000;
+
+struct Shortening {
+  struct Part {
+    ShardId shard;
+    size_t entries = 0;  // that are left to be looked at
+  };
+  Proposer& proposer;
+  uint64_t grace_ms = 0;
+  std::vector<Part> parts;
+  absl::AnyInvocable<void(absl::Status)> done;
+  bool keeps_windows = false;
+  uint64_t due_until_ms = 0;
+  bool ends_only_default = false;
+};
+
+std::shared_ptr<Shortening> ForShortage(Proposer& proposer,
+                                        absl::AnyInvocable<void(absl::Status)> done) {
+  auto work = std::make_shared<Shortening>(Shortening{proposer, 0, {}, std::move(done)});
+  work->ends_only_default = proposer.feature_level() >= kKeptWindowsLevel;
+  return work;
+}
+
+// The first entry from `next` on that gives way, or else the end.
+DoomedList::Entries::const_iterator SkipKept(const DoomedList& doomed,
+                                             DoomedList::Entries::const_iterator next) {
+  for (; next != doomed.entries().end() && next->second.due_ms <= doomed.last_grace_due_ms();
+       ++next) {
+    if (GivesWay(next->second)) return next;
+  }
+  return doomed.entries().end();
+}
+
+void NextRound(const std::shared_ptr<Shortening>& work) {
+  std::vector<mlog::Command> commands;
+  size_t left = kEntriesPerRound;
+  while (!work->parts.empty() && commands.size() < kCommandsPerRound) {
+    Shortening::Part& part = work->parts.back();
+    if (part.entries > left && !commands.empty()) {
+      break;
+    }
+    mlog::Command& command = commands.emplace_back(CommandFor(part.shard));
+    command.mutable_shorten_grace()->set_grace_ms(work->grace_ms);
+    command.mutable_shorten_grace()->set_keeps_windows(work->keeps_windows);
+    command.mutable_shorten_grace()->set_due_until_ms(work->due_until_ms);
+    if (work->ends_only_default) command.mutable_undo();
+    const size_t taken = std::min(part.entries, left);
+    left -= taken;
+    part.entries -= taken;
+    if (part.entries > 0) {
+      break;
+    }
+    work->parts.pop_back();
+  }
+  if (commands.empty()) {
+    work->done(absl::OkStatus());
+    return;
+  }
+  ProposeAll(work->proposer, std::move(commands), [work](const ProposedResults& results) {
+    const absl::Status status = FirstLogFailure(results);
+    if (!status.ok()) return work->done(status);
+    NextRound(work);
+  });
+}
+
 }  // namespace
 
 void ExpiryLoop::Start() {
@@ -174,79 +243,6 @@ void ExpiryLoop::Propose(mlog::Command command) {
                       if (--outstanding_ == 0 && shards_left_ > 0) next_batch_.Soon();
                     }));
 }
-
-namespace {
-
-// Entries that the commands of one round may look at, and how many commands it has.
-constexpr size_t kEntriesPerRound = DoomedList::kDueByMax;
-constexpr size_t kCommandsPerRound = 256;
-// Choosing so many takes some milliseconds.
-constexpr size_t kOldestEntriesMax = 50'000;
-
-struct Shortening {
-  struct Part {
-    ShardId shard;
-    size_t entries = 0;  // that are left to be looked at
-  };
-  Proposer& proposer;
-  uint64_t grace_ms = 0;
-  std::vector<Part> parts;
-  absl::AnyInvocable<void(absl::Status)> done;
-  bool keeps_windows = false;
-  uint64_t due_until_ms = 0;
-  bool ends_only_default = false;
-};
-
-std::shared_ptr<Shortening> ForShortage(Proposer& proposer,
-                                        absl::AnyInvocable<void(absl::Status)> done) {
-  auto work = std::make_shared<Shortening>(Shortening{proposer, 0, {}, std::move(done)});
-  work->ends_only_default = proposer.feature_level() >= kKeptWindowsLevel;
-  return work;
-}
-
-// The first entry from `next` on that gives way, or else the end.
-DoomedList::Entries::const_iterator SkipKept(const DoomedList& doomed,
-                                             DoomedList::Entries::const_iterator next) {
-  for (; next != doomed.entries().end() && next->second.due_ms <= doomed.last_grace_due_ms();
-       ++next) {
-    if (GivesWay(next->second)) return next;
-  }
-  return doomed.entries().end();
-}
-
-void NextRound(const std::shared_ptr<Shortening>& work) {
-  std::vector<mlog::Command> commands;
-  size_t left = kEntriesPerRound;
-  while (!work->parts.empty() && commands.size() < kCommandsPerRound) {
-    Shortening::Part& part = work->parts.back();
-    if (part.entries > left && !commands.empty()) {
-      break;
-    }
-    mlog::Command& command = commands.emplace_back(CommandFor(part.shard));
-    command.mutable_shorten_grace()->set_grace_ms(work->grace_ms);
-    command.mutable_shorten_grace()->set_keeps_windows(work->keeps_windows);
-    command.mutable_shorten_grace()->set_due_until_ms(work->due_until_ms);
-    if (work->ends_only_default) command.mutable_undo();
-    const size_t taken = std::min(part.entries, left);
-    left -= taken;
-    part.entries -= taken;
-    if (part.entries > 0) {
-      break;
-    }
-    work->parts.pop_back();
-  }
-  if (commands.empty()) {
-    work->done(absl::OkStatus());
-    return;
-  }
-  ProposeAll(work->proposer, std::move(commands), [work](const ProposedResults& results) {
-    const absl::Status status = FirstLogFailure(results);
-    if (!status.ok()) return work->done(status);
-    NextRound(work);
-  });
-}
-
-}  // namespace
 
 void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t grace_ms,
                   absl::AnyInvocable<void(absl::Status)> done, bool keeps_windows) {

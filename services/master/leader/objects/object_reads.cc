@@ -157,6 +157,74 @@ ServedShards FindServedShards(const MasterMachine& machine) {
   return served;
 }
 
+using ServerLocations = std::vector<v1::ReplicaLocation>;
+
+auto ReadableIn(const PlacementView& view) {
+  return [&view](ChunkHandle handle, const ChunkRecord& record) {
+    return view.ReadableReplicas(handle, record);
+  };
+}
+
+auto TrustedIn(const PlacementView& view) {
+  return [&view](const v1::ReplicaLocation& server) {
+    return !view.IsDoubted(ServerIndex(server.server_index()));
+  };
+}
+
+void AppendLocations(ServerLocations servers,
+                     google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& out) {
+  for (v1::ReplicaLocation& server : servers) {
+    const bool is_listed = absl::c_any_of(out, [&](const v1::ReplicaLocation& listed) {
+      return listed.server_index() == server.server_index();
+    });
+    if (!is_listed && static_cast<uint32_t>(out.size()) < kReplicasMax) out.Add(std::move(server));
+  }
+}
+
+// None if the chunk cannot be decoded.
+ServerLocations HoldersOfFragments(const v1::Stripe& stripe) {
+  ServerLocations holders;
+  if (CountReadableFragments(stripe) < stripe.data_fragments()) return holders;
+  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
+    holders.insert(holders.end(), fragment.replicas().begin(), fragment.replicas().end());
+  }
+  return holders;
+}
+
+// None if the member is lost. While it is readable, m are named: one of them survives what the bundle does.
+ServerLocations HoldersOfOtherPieces(const ChunkTable& table, const Bundle& bundle,
+                                     ChunkHandle member, bool is_readable,
+                                     const PlacementView& view) {
+  ServerLocations holders;
+  uint32_t trusted = 0;
+  const uint32_t own = bundle.IndexOf(member.sequence());
+  for (uint32_t step = 1; step < bundle.piece_count(); ++step) {
+    const ChunkHandle piece(member.shard(), bundle.piece((own + step) % bundle.piece_count()));
+    ServerLocations replicas = view.ReadableReplicas(piece, *table.Get(piece.sequence()));
+    if (replicas.empty()) continue;
+    holders.push_back(std::move(replicas.front()));
+    // A further replica, as in a draining bundle, may be on the server of another piece.
+    if (replicas.size() == 1 && TrustedIn(view)(holders.back())) ++trusted;
+    if (is_readable && trusted == bundle.profile.parity) break;
+  }
+  if (!is_readable && holders.size() < bundle.profile.data) holders.clear();
+  return holders;
+}
+
+ServerLocations AssemblersAmong(ServerLocations servers, const PlacementView& view) {
+  absl::c_stable_partition(servers, TrustedIn(view));
+  return servers;
+}
+
+template <typename Parts>
+void NameDoubted(const Parts& parts, const PlacementView& view, v1::Stripe& stripe) {
+  for (const auto& part : parts) {
+    for (const v1::ReplicaLocation& server : part.replicas()) {
+      if (!TrustedIn(view)(server)) stripe.add_doubted_servers(server.server_index());
+    }
+  }
+}
+
 }  // namespace
 
 std::string ListedShards(const MasterMachine& machine) {
@@ -350,78 +418,6 @@ void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& req
     bytes += ListedBytesOf(*response.uploads().rbegin());
   }
 }
-
-namespace {
-
-using ServerLocations = std::vector<v1::ReplicaLocation>;
-
-auto ReadableIn(const PlacementView& view) {
-  return [&view](ChunkHandle handle, const ChunkRecord& record) {
-    return view.ReadableReplicas(handle, record);
-  };
-}
-
-auto TrustedIn(const PlacementView& view) {
-  return [&view](const v1::ReplicaLocation& server) {
-    return !view.IsDoubted(ServerIndex(server.server_index()));
-  };
-}
-
-void AppendLocations(ServerLocations servers,
-                     google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& out) {
-  for (v1::ReplicaLocation& server : servers) {
-    const bool is_listed = absl::c_any_of(out, [&](const v1::ReplicaLocation& listed) {
-      return listed.server_index() == server.server_index();
-    });
-    if (!is_listed && static_cast<uint32_t>(out.size()) < kReplicasMax) out.Add(std::move(server));
-  }
-}
-
-// None if the chunk cannot be decoded.
-ServerLocations HoldersOfFragments(const v1::Stripe& stripe) {
-  ServerLocations holders;
-  if (CountReadableFragments(stripe) < stripe.data_fragments()) return holders;
-  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
-    holders.insert(holders.end(), fragment.replicas().begin(), fragment.replicas().end());
-  }
-  return holders;
-}
-
-// None if the member is lost. While it is readable, m are named: one of them survives what the bundle does.
-ServerLocations HoldersOfOtherPieces(const ChunkTable& table, const Bundle& bundle,
-                                     ChunkHandle member, bool is_readable,
-                                     const PlacementView& view) {
-  ServerLocations holders;
-  uint32_t trusted = 0;
-  const uint32_t own = bundle.IndexOf(member.sequence());
-  for (uint32_t step = 1; step < bundle.piece_count(); ++step) {
-    const ChunkHandle piece(member.shard(), bundle.piece((own + step) % bundle.piece_count()));
-    ServerLocations replicas = view.ReadableReplicas(piece, *table.Get(piece.sequence()));
-    if (replicas.empty()) continue;
-    holders.push_back(std::move(replicas.front()));
-    // A further replica, as in a draining bundle, may be on the server of another piece.
-    if (replicas.size() == 1 && TrustedIn(view)(holders.back())) ++trusted;
-    if (is_readable && trusted == bundle.profile.parity) break;
-  }
-  if (!is_readable && holders.size() < bundle.profile.data) holders.clear();
-  return holders;
-}
-
-ServerLocations AssemblersAmong(ServerLocations servers, const PlacementView& view) {
-  absl::c_stable_partition(servers, TrustedIn(view));
-  return servers;
-}
-
-template <typename Parts>
-void NameDoubted(const Parts& parts, const PlacementView& view, v1::Stripe& stripe) {
-  for (const auto& part : parts) {
-    for (const v1::ReplicaLocation& server : part.replicas()) {
-      if (!TrustedIn(view)(server)) stripe.add_doubted_servers(server.server_index());
-    }
-  }
-}
-
-}  // namespace
 
 void LocateChunk(const ChunkTable& table, ChunkHandle chunk, const PlacementView& view,
                  ReaderAbilities reader, v1::ChunkInfo& info) {

@@ -34,6 +34,22 @@ absl::Status UnknownServer() {
   return MakeError(v1::REASON_UNKNOWN_SERVER, "no such chunk server is registered");
 }
 
+constexpr absl::Duration kTick = absl::Milliseconds(50);
+
+CheckedReplica::Outcome OutcomeOf(const absl::Status& status) {
+  if (status.ok()) {
+    return CheckedReplica::Outcome::kSound;
+  }
+  switch (ReasonOf(status)) {
+    case v1::REASON_CHUNK_NOT_FOUND:
+      return CheckedReplica::Outcome::kMissing;
+    case v1::REASON_CHECKSUM_MISMATCH:
+      return CheckedReplica::Outcome::kDamaged;
+    default:
+      return CheckedReplica::Outcome::kUnanswered;
+  }
+}
+
 }  // namespace
 
 void Fsck::AddFinding(ChunkHandle handle, ServerIndex server, Finding::Kind kind, std::string text,
@@ -374,26 +390,6 @@ absl::Status Fsck::PurgeQuarantined(ChunkHandle handle, absl::string_view server
   leader_.commands.Flush();
   return absl::OkStatus();
 }
-
-namespace {
-
-constexpr absl::Duration kTick = absl::Milliseconds(50);
-
-CheckedReplica::Outcome OutcomeOf(const absl::Status& status) {
-  if (status.ok()) {
-    return CheckedReplica::Outcome::kSound;
-  }
-  switch (ReasonOf(status)) {
-    case v1::REASON_CHUNK_NOT_FOUND:
-      return CheckedReplica::Outcome::kMissing;
-    case v1::REASON_CHECKSUM_MISMATCH:
-      return CheckedReplica::Outcome::kDamaged;
-    default:
-      return CheckedReplica::Outcome::kUnanswered;
-  }
-}
-
-}  // namespace
 
 DeepCheck::DeepCheck(Leader& leader)
     : leader_(leader), step_(leader.executor(), [this] { Step(); }) {}

@@ -17,7 +17,6 @@
 #include "common/types/ids.h"
 #include "services/master/fleet/cluster_view.h"
 #include "services/master/fleet/replica_status.h"
-#include "services/master/maintenance/chunk_walk.h"
 
 namespace ballast::master {
 

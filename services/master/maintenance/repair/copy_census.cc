@@ -49,6 +49,61 @@ uint32_t WantedNow(const Shard& shard, const ServerDirectory& directory, Replica
 // A visit is the work for one object or stripe.
 constexpr size_t kRecordsPerVisit = 8;
 
+// Which pieces of a set each server, device or zone has. Masks have a bit for each piece.
+class PiecesByPlace {
+ public:
+  void Add(uint64_t place, uint32_t piece) {
+    auto at = std::ranges::find(places_, place, &Place::id);
+    if (at == places_.end()) at = places_.insert(at, Place{place, 0});
+    at->pieces |= 1u << piece;
+  }
+
+  // The fewest places whose loss destroys the pieces in `lost` and leaves fewer than `needed`.
+  int FatalLosses(uint32_t lost, int needed) const {
+    if (needed == 1) return static_cast<int>(places_.size());
+    uint32_t left = 0;
+    uint32_t replicated = 0;
+    int losses = 0;
+    absl::InlinedVector<int, kFragmentsMax> counts;
+    for (const Place& place : places_) {
+      if ((place.pieces & lost) != 0) {
+        ++losses;
+        continue;
+      }
+      replicated |= left & place.pieces;
+      left |= place.pieces;
+      counts.push_back(std::popcount(place.pieces));
+    }
+    int excess = std::popcount(left) + 1 - needed;
+    if (replicated != 0) return SearchLosses(lost, left, excess);
+    for (; excess > 0; ++losses) excess -= std::exchange(*std::ranges::max_element(counts), 0);
+    return losses;
+  }
+
+ private:
+  struct Place {
+    uint64_t id;
+    uint32_t pieces;
+  };
+
+  // The fewest places that have all replicas of `lost` and of `count` pieces of `choices`.
+  int SearchLosses(uint32_t lost, uint32_t choices, int count) const {
+    if (count <= 0) {
+      return static_cast<int>(std::ranges::count_if(
+          places_, [lost](const Place& place) { return (place.pieces & lost) != 0; }));
+    }
+    int fewest = static_cast<int>(places_.size());
+    while (std::popcount(choices) >= count) {
+      const uint32_t piece = std::bit_floor(choices);
+      choices ^= piece;
+      fewest = std::min(fewest, SearchLosses(lost | piece, choices, count - 1));
+    }
+    return fewest;
+  }
+
+  absl::InlinedVector<Place, kFragmentsMax> places_;
+};
+
 }  // namespace
 
 bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max,
@@ -349,65 +404,6 @@ std::optional<ChunkTally::Counts> ChunkTally::Objects() const {
   }
   return Counts{{weakest, std::min(objects_, chunks)}};
 }
-
-namespace {
-
-// Which pieces of a set each server, device or zone has. Masks have a bit for each piece.
-class PiecesByPlace {
- public:
-  void Add(uint64_t place, uint32_t piece) {
-    auto at = std::ranges::find(places_, place, &Place::id);
-    if (at == places_.end()) at = places_.insert(at, Place{place, 0});
-    at->pieces |= 1u << piece;
-  }
-
-  // The fewest places whose loss destroys the pieces in `lost` and leaves fewer than `needed`.
-  int FatalLosses(uint32_t lost, int needed) const {
-    if (needed == 1) return static_cast<int>(places_.size());
-    uint32_t left = 0;
-    uint32_t replicated = 0;
-    int losses = 0;
-    absl::InlinedVector<int, kFragmentsMax> counts;
-    for (const Place& place : places_) {
-      if ((place.pieces & lost) != 0) {
-        ++losses;
-        continue;
-      }
-      replicated |= left & place.pieces;
-      left |= place.pieces;
-      counts.push_back(std::popcount(place.pieces));
-    }
-    int excess = std::popcount(left) + 1 - needed;
-    if (replicated != 0) return SearchLosses(lost, left, excess);
-    for (; excess > 0; ++losses) excess -= std::exchange(*std::ranges::max_element(counts), 0);
-    return losses;
-  }
-
- private:
-  struct Place {
-    uint64_t id;
-    uint32_t pieces;
-  };
-
-  // The fewest places that have all replicas of `lost` and of `count` pieces of `choices`.
-  int SearchLosses(uint32_t lost, uint32_t choices, int count) const {
-    if (count <= 0) {
-      return static_cast<int>(std::ranges::count_if(
-          places_, [lost](const Place& place) { return (place.pieces & lost) != 0; }));
-    }
-    int fewest = static_cast<int>(places_.size());
-    while (std::popcount(choices) >= count) {
-      const uint32_t piece = std::bit_floor(choices);
-      choices ^= piece;
-      fewest = std::min(fewest, SearchLosses(lost | piece, choices, count - 1));
-    }
-    return fewest;
-  }
-
-  absl::InlinedVector<Place, kFragmentsMax> places_;
-};
-
-}  // namespace
 
 void Strength::LimitTo(const Strength& other) {
   copies = std::min(copies, other.copies);

@@ -21,7 +21,6 @@
 #include "common/base/steady_time.h"
 #include "common/types/ids.h"
 #include "services/master/fleet/replica_status.h"
-#include "services/master/maintenance/chunk_walk.h"
 #include "services/master/maintenance/repair/repair_planner.h"
 
 namespace ballast::master {

@@ -75,6 +75,67 @@ v1::AsOf AsOfSnapshot(uint64_t id) {
   return as_of;
 }
 
+using Readers = std::vector<std::unique_ptr<AuxiliaryTable::Reader>>;
+
+// The first `count` records after a position, of all readers together. Each round reads a share from every reader
+// that may still have one of them.
+absl::StatusOr<std::map<std::string, std::string>> ReadLeast(const Readers& readers,
+                                                             const std::string& after,
+                                                             size_t count) {
+  std::map<std::string, std::string> least;
+  std::vector<std::pair<AuxiliaryTable::Reader*, std::string>> open;
+  for (const auto& reader : readers) open.emplace_back(reader.get(), after);
+  while (!open.empty()) {
+    const size_t share = count / open.size() + 2;
+    for (auto& [reader, from] : std::exchange(open, {})) {
+      size_t taken = 0;
+      std::string last;
+      RETURN_IF_ERROR(reader->Scan(from, [&](absl::string_view position, absl::string_view value) {
+        if (least.size() == count && position > least.rbegin()->first) return false;
+        last = std::string(position);
+        least.emplace(last, value);
+        if (least.size() > count) least.erase(std::prev(least.end()));
+        return ++taken < share;
+      }));
+      if (taken == share) open.emplace_back(reader, std::move(last));
+    }
+  }
+  return least;
+}
+
+// The revisions that ended the periods, by shard and StateId.
+struct Deletions {
+  uint32_t shard_count = 0;
+  std::map<std::pair<ShardId, std::string>, uint64_t> by_period;
+};
+
+absl::Status FillDeleted(absl::string_view position, absl::string_view value,
+                         const Deletions& deletions, v1::DeletedEntry& entry) {
+  position.remove_prefix(DeletedEntries::kRecordPrefix.size());
+  const auto record = AuxiliaryTable::Parse<mlog::DeletedRecord>(value);
+  ASSIGN_OR_RETURN(const ObjectRecord object,
+                   DeletedEntries::EntryOf(KeyOfVersionPosition(position), record));
+  FillInfo(object, *entry.mutable_object());
+  entry.set_removed_unix_ms(record.removed_unix_ms());
+  entry.set_cause(static_cast<v1::DeletedEntry::Cause>(record.cause()));
+  entry.set_restored_generation(record.restored_generation());
+  const auto deletion = deletions.by_period.find(
+      {ShardOfKey(object.key(), deletions.shard_count),
+       DeletedEntries::StateId(DeletedEntries::NameOf(object.key()), record.period())});
+  if (deletion != deletions.by_period.end()) entry.set_deleted_revision(deletion->second);
+  return absl::OkStatus();
+}
+
+void SumRetained(const MasterMachine& machine, v1::GetHistoryResponse& response) {
+  machine.ForEachServedShard([&](const Shard& shard) {
+    for (const auto& [id, state] : shard.deleted().states()) {
+      if (!state.retained()) continue;
+      response.set_retained_entries(response.retained_entries() + state.restorable());
+      response.set_retained_bytes(response.retained_bytes() + state.bytes());
+    }
+  });
+}
+
 }  // namespace
 
 absl::StatusOr<const ObjectRecord*> FindAsOf(const MasterMachine& machine, absl::string_view key,
@@ -139,71 +200,6 @@ PageReader PlanPagesAsOf(const MasterMachine& machine, const v1::ListObjectsRequ
         {request.prefix(), after, request.delimiter(), limit, PositionBehind(after)}, *moments);
   };
 }
-
-namespace {
-
-using Readers = std::vector<std::unique_ptr<AuxiliaryTable::Reader>>;
-
-// The first `count` records after a position, of all readers together. Each round reads a share from every reader
-// that may still have one of them.
-absl::StatusOr<std::map<std::string, std::string>> ReadLeast(const Readers& readers,
-                                                             const std::string& after,
-                                                             size_t count) {
-  std::map<std::string, std::string> least;
-  std::vector<std::pair<AuxiliaryTable::Reader*, std::string>> open;
-  for (const auto& reader : readers) open.emplace_back(reader.get(), after);
-  while (!open.empty()) {
-    const size_t share = count / open.size() + 2;
-    for (auto& [reader, from] : std::exchange(open, {})) {
-      size_t taken = 0;
-      std::string last;
-      RETURN_IF_ERROR(reader->Scan(from, [&](absl::string_view position, absl::string_view value) {
-        if (least.size() == count && position > least.rbegin()->first) return false;
-        last = std::string(position);
-        least.emplace(last, value);
-        if (least.size() > count) least.erase(std::prev(least.end()));
-        return ++taken < share;
-      }));
-      if (taken == share) open.emplace_back(reader, std::move(last));
-    }
-  }
-  return least;
-}
-
-// The revisions that ended the periods, by shard and StateId.
-struct Deletions {
-  uint32_t shard_count = 0;
-  std::map<std::pair<ShardId, std::string>, uint64_t> by_period;
-};
-
-absl::Status FillDeleted(absl::string_view position, absl::string_view value,
-                         const Deletions& deletions, v1::DeletedEntry& entry) {
-  position.remove_prefix(DeletedEntries::kRecordPrefix.size());
-  const auto record = AuxiliaryTable::Parse<mlog::DeletedRecord>(value);
-  ASSIGN_OR_RETURN(const ObjectRecord object,
-                   DeletedEntries::EntryOf(KeyOfVersionPosition(position), record));
-  FillInfo(object, *entry.mutable_object());
-  entry.set_removed_unix_ms(record.removed_unix_ms());
-  entry.set_cause(static_cast<v1::DeletedEntry::Cause>(record.cause()));
-  entry.set_restored_generation(record.restored_generation());
-  const auto deletion = deletions.by_period.find(
-      {ShardOfKey(object.key(), deletions.shard_count),
-       DeletedEntries::StateId(DeletedEntries::NameOf(object.key()), record.period())});
-  if (deletion != deletions.by_period.end()) entry.set_deleted_revision(deletion->second);
-  return absl::OkStatus();
-}
-
-void SumRetained(const MasterMachine& machine, v1::GetHistoryResponse& response) {
-  machine.ForEachServedShard([&](const Shard& shard) {
-    for (const auto& [id, state] : shard.deleted().states()) {
-      if (!state.retained()) continue;
-      response.set_retained_entries(response.retained_entries() + state.restorable());
-      response.set_retained_bytes(response.retained_bytes() + state.bytes());
-    }
-  });
-}
-
-}  // namespace
 
 void ReadHistory(const MasterMachine& machine, const v1::GetHistoryRequest& request,
                  uint64_t unix_ms, uint64_t default_window_ms, v1::GetHistoryResponse& response) {

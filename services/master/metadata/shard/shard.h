@@ -20,7 +20,6 @@
 #include "services/master/metadata/chunks/runs.h"
 #include "services/master/metadata/database/auxiliary_table.h"
 #include "services/master/metadata/events/pending_keys.h"
-#include "services/master/metadata/history/clock_periods.h"
 #include "services/master/metadata/history/deleted_entries.h"
 #include "services/master/metadata/objects/draft_table.h"
 #include "services/master/metadata/objects/object_record.h"

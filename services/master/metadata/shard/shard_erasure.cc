@@ -41,6 +41,66 @@ absl::StatusOr<StripeLayout> CheckStripe(const mlog::SealedStripe& stripe, uint3
   return *layout;
 }
 
+using FormOp = mlog::Command::FormBundle;
+
+// Nothing if the command is malformed.
+std::optional<Bundle> BundleOfCommand(const FormOp& op) {
+  std::optional<Bundle> bundle = ParseBundle(op.bundle());
+  const auto is_valid = [&op](uint32_t server) {
+    return server <= kServerIndexMax &&
+           (op.adopts() || (server != 0 && absl::c_count(op.server_indexes(), server) == 1));
+  };
+  if (!bundle.has_value() || bundle->dead_mask != 0 || bundle->draining ||
+      !HasValidLengths(*bundle, op.length_bytes()) || op.crc32c_size() != op.length_bytes_size() ||
+      op.server_indexes_size() != op.length_bytes_size() ||
+      !absl::c_all_of(op.server_indexes(), is_valid)) {
+    return std::nullopt;
+  }
+  return bundle;
+}
+
+ServerList UntrimmedServers(const Shard& shard, uint64_t sequence) {
+  ServerList servers;
+  for (const ServerIndex server : shard.chunks().Get(sequence)->LoggedServers()) {
+    if (!shard.trims().Contains(sequence, server)) servers.push_back(server);
+  }
+  return servers;
+}
+
+bool CanBeMember(const Shard& shard, const FormOp& op, int index) {
+  const uint64_t sequence = op.bundle().members(index);
+  const ChunkTable& table = shard.chunks();
+  const auto record = table.GetChunk(sequence);
+  if (!record.has_value())
+    return op.adopts() && shard.IsAllocated(sequence) && !shard.IsReferenced(sequence);
+  if (record->stripe().has_value() || table.ChunkOfFragment(sequence).has_value() ||
+      record->length_bytes() != op.length_bytes(index) ||
+      record->crc32c().value != op.crc32c(index)) {
+    return false;
+  }
+  if (const std::optional<Bundle> other = table.bundles().Of(sequence)) {
+    return op.adopts() && absl::c_linear_search(op.supersedes(), other->first_parity) &&
+           absl::c_linear_search(other->members, sequence);
+  }
+  return op.adopts() || (record->wanted_replicas() == op.if_wanted_replicas() &&
+                         absl::c_linear_search(UntrimmedServers(shard, sequence),
+                                               ServerIndex(op.server_indexes(index))));
+}
+
+// Makes the pending trims of a chunk that loses its parity wait for all wanted replicas. False if it has none.
+bool KeepWantedReplicas(TrimSet& trims, uint64_t sequence) {
+  ServerList servers;
+  trims.ForEachFrom({sequence, ServerIndex(0)}, [&](uint64_t chunk, ServerIndex server, uint32_t) {
+    if (chunk == sequence) servers.push_back(server);
+    return chunk == sequence;
+  });
+  trims.RemoveChunk(sequence);
+  for (const ServerIndex server : servers) trims.Add(sequence, server, 0);
+  return !servers.empty();
+}
+
+mlog::Result NoSuchBundle() { return Refusal(v1::REASON_CHUNK_NOT_FOUND, "no such bundle"); }
+
 }  // namespace
 
 bool Shard::IsReserved(uint64_t sequence) const {
@@ -172,70 +232,6 @@ void Shard::EraseFragments(uint64_t sequence) {
 }
 
 // Bundles of small chunks: forming, adopting, draining and dissolving them, and the deletion of members.
-
-namespace {
-
-using FormOp = mlog::Command::FormBundle;
-
-// Nothing if the command is malformed.
-std::optional<Bundle> BundleOfCommand(const FormOp& op) {
-  std::optional<Bundle> bundle = ParseBundle(op.bundle());
-  const auto is_valid = [&op](uint32_t server) {
-    return server <= kServerIndexMax &&
-           (op.adopts() || (server != 0 && absl::c_count(op.server_indexes(), server) == 1));
-  };
-  if (!bundle.has_value() || bundle->dead_mask != 0 || bundle->draining ||
-      !HasValidLengths(*bundle, op.length_bytes()) || op.crc32c_size() != op.length_bytes_size() ||
-      op.server_indexes_size() != op.length_bytes_size() ||
-      !absl::c_all_of(op.server_indexes(), is_valid)) {
-    return std::nullopt;
-  }
-  return bundle;
-}
-
-ServerList UntrimmedServers(const Shard& shard, uint64_t sequence) {
-  ServerList servers;
-  for (const ServerIndex server : shard.chunks().Get(sequence)->LoggedServers()) {
-    if (!shard.trims().Contains(sequence, server)) servers.push_back(server);
-  }
-  return servers;
-}
-
-bool CanBeMember(const Shard& shard, const FormOp& op, int index) {
-  const uint64_t sequence = op.bundle().members(index);
-  const ChunkTable& table = shard.chunks();
-  const auto record = table.GetChunk(sequence);
-  if (!record.has_value())
-    return op.adopts() && shard.IsAllocated(sequence) && !shard.IsReferenced(sequence);
-  if (record->stripe().has_value() || table.ChunkOfFragment(sequence).has_value() ||
-      record->length_bytes() != op.length_bytes(index) ||
-      record->crc32c().value != op.crc32c(index)) {
-    return false;
-  }
-  if (const std::optional<Bundle> other = table.bundles().Of(sequence)) {
-    return op.adopts() && absl::c_linear_search(op.supersedes(), other->first_parity) &&
-           absl::c_linear_search(other->members, sequence);
-  }
-  return op.adopts() || (record->wanted_replicas() == op.if_wanted_replicas() &&
-                         absl::c_linear_search(UntrimmedServers(shard, sequence),
-                                               ServerIndex(op.server_indexes(index))));
-}
-
-// Makes the pending trims of a chunk that loses its parity wait for all wanted replicas. False if it has none.
-bool KeepWantedReplicas(TrimSet& trims, uint64_t sequence) {
-  ServerList servers;
-  trims.ForEachFrom({sequence, ServerIndex(0)}, [&](uint64_t chunk, ServerIndex server, uint32_t) {
-    if (chunk == sequence) servers.push_back(server);
-    return chunk == sequence;
-  });
-  trims.RemoveChunk(sequence);
-  for (const ServerIndex server : servers) trims.Add(sequence, server, 0);
-  return !servers.empty();
-}
-
-mlog::Result NoSuchBundle() { return Refusal(v1::REASON_CHUNK_NOT_FOUND, "no such bundle"); }
-
-}  // namespace
 
 mlog::Result Shard::FormBundle(const FormOp& op) {
   std::optional<Bundle> bundle = BundleOfCommand(op);

@@ -97,6 +97,48 @@ const mlog::Subscription* FindRefusing(const mlog::Command& command,
   return nullptr;
 }
 
+using EventBacklog = v1::GetEventBacklogResponse::Backlog;
+using EventLoss = v1::GetEventBacklogResponse::Loss;
+
+constexpr uint64_t kEventLimitBytesMax = GiB(1);
+// A target that keeps up loses nothing even on a full disk.
+constexpr uint64_t kEventLimitBytesMin = MiB(4);
+
+void AddEvents(uint64_t events, uint64_t bytes, uint64_t oldest_unix_ms, bool all_failing,
+               EventBacklog& sum) {
+  const bool first = sum.events() == 0;
+  if (first || oldest_unix_ms < sum.oldest_unix_ms()) sum.set_oldest_unix_ms(oldest_unix_ms);
+  sum.set_all_failing(all_failing && (first || sum.all_failing()));
+  sum.set_events(sum.events() + events);
+  sum.set_bytes(sum.bytes() + bytes);
+}
+
+void AddStoredQueue(const Shard& shard, const mlog::EventQueueState& state, uint64_t now_ms,
+                    EventBacklog& sum) {
+  const mlog::TargetState& keys = state.keys();
+  AddEvents(state.events(), keys.bytes(), StoredEventQueue(shard.auxiliary(), state).OldestUnixMs(),
+            keys.keys() == keys.failing_keys(), sum);
+  if (keys.keys() > keys.failing_keys()) {
+    sum.set_fresh_slices(sum.fresh_slices() | (uint32_t{1} << (shard.id().value() % kEventSlices)));
+  }
+  if (keys.failing_keys() == 0) return;
+  if (sum.failing_keys() == 0 || keys.oldest_failing_unix_ms() < sum.oldest_failing_unix_ms()) {
+    sum.set_oldest_failing_unix_ms(keys.oldest_failing_unix_ms());
+    sum.set_error(state.error());
+  }
+  sum.set_failing_keys(sum.failing_keys() + keys.failing_keys());
+  if (keys.next_retry_unix_ms() <= shard.ClockAt(now_ms)) sum.set_retry_due(true);
+}
+
+void AddEventLoss(const mlog::EventQueueState& state, EventLoss& sum) {
+  if (sum.events() == 0 || state.first_dropped_unix_ms() < sum.first_unix_ms()) {
+    sum.set_first_unix_ms(state.first_dropped_unix_ms());
+  }
+  sum.set_target(state.target());
+  sum.set_last_unix_ms(std::max(sum.last_unix_ms(), state.last_dropped_unix_ms()));
+  sum.set_events(sum.events() + state.dropped_events());
+}
+
 }  // namespace
 
 void KeepEventMetadata(const std::string& name, const std::string& value,
@@ -203,52 +245,6 @@ void Shard::MaintainEvents() {
 }
 
 // The sizes and limits of a group's event queues. Only counters are read, never the database.
-
-namespace {
-
-using EventBacklog = v1::GetEventBacklogResponse::Backlog;
-using EventLoss = v1::GetEventBacklogResponse::Loss;
-
-constexpr uint64_t kEventLimitBytesMax = GiB(1);
-// A target that keeps up loses nothing even on a full disk.
-constexpr uint64_t kEventLimitBytesMin = MiB(4);
-
-void AddEvents(uint64_t events, uint64_t bytes, uint64_t oldest_unix_ms, bool all_failing,
-               EventBacklog& sum) {
-  const bool first = sum.events() == 0;
-  if (first || oldest_unix_ms < sum.oldest_unix_ms()) sum.set_oldest_unix_ms(oldest_unix_ms);
-  sum.set_all_failing(all_failing && (first || sum.all_failing()));
-  sum.set_events(sum.events() + events);
-  sum.set_bytes(sum.bytes() + bytes);
-}
-
-void AddStoredQueue(const Shard& shard, const mlog::EventQueueState& state, uint64_t now_ms,
-                    EventBacklog& sum) {
-  const mlog::TargetState& keys = state.keys();
-  AddEvents(state.events(), keys.bytes(), StoredEventQueue(shard.auxiliary(), state).OldestUnixMs(),
-            keys.keys() == keys.failing_keys(), sum);
-  if (keys.keys() > keys.failing_keys()) {
-    sum.set_fresh_slices(sum.fresh_slices() | (uint32_t{1} << (shard.id().value() % kEventSlices)));
-  }
-  if (keys.failing_keys() == 0) return;
-  if (sum.failing_keys() == 0 || keys.oldest_failing_unix_ms() < sum.oldest_failing_unix_ms()) {
-    sum.set_oldest_failing_unix_ms(keys.oldest_failing_unix_ms());
-    sum.set_error(state.error());
-  }
-  sum.set_failing_keys(sum.failing_keys() + keys.failing_keys());
-  if (keys.next_retry_unix_ms() <= shard.ClockAt(now_ms)) sum.set_retry_due(true);
-}
-
-void AddEventLoss(const mlog::EventQueueState& state, EventLoss& sum) {
-  if (sum.events() == 0 || state.first_dropped_unix_ms() < sum.first_unix_ms()) {
-    sum.set_first_unix_ms(state.first_dropped_unix_ms());
-  }
-  sum.set_target(state.target());
-  sum.set_last_unix_ms(std::max(sum.last_unix_ms(), state.last_dropped_unix_ms()));
-  sum.set_events(sum.events() + state.dropped_events());
-}
-
-}  // namespace
 
 uint64_t EventLimitBytes(uint64_t free_bytes) {
   return std::clamp(free_bytes / 4, kEventLimitBytesMin, kEventLimitBytesMax);

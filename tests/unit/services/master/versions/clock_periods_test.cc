@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/master/metadata/history/clock_periods.h"
+#include "services/master/metadata/history/deleted_entries.h"
 
 #include <cstdint>
 #include <vector>
