@@ -84,10 +84,11 @@ TEST_F(DatabaseCutTest, ReadsATableThatWasEmptied) {
   ReadByLoads(loaded);
   EXPECT_EQ(read_, expected_);
   read_.clear();
-  EXPECT_TRUE(direct.Read([this](const ObjectRecord& record) {
+  const auto collect_all = [this](const ObjectRecord& record) {
     Collect(record);
     return true;
-  }));
+  };
+  EXPECT_TRUE(direct.TryRead(collect_all).value());
   EXPECT_EQ(read_, expected_);
 }
 
