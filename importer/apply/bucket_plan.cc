@@ -31,6 +31,37 @@ namespace {
 
 using s3::setting::Phase;
 
+bool SetsUndo(const api::Bucket& stored, const std::optional<uint64_t>& window_ms,
+              api::SetUndoWindowRequest& request) {
+  const bool is_default = !stored.has_undo() || stored.undo().is_default();
+  window_ms.has_value() ? request.set_window_ms(*window_ms) : request.set_window("default");
+  return window_ms.has_value() ? is_default || stored.undo().window_ms() != *window_ms
+                               : !is_default;
+}
+
+bool SetsCompression(const api::Bucket& stored, const std::string& wanted,
+                     api::SetBucketCompressionRequest& request) {
+  request.set_compression(wanted);
+  return stored.compression() != (wanted == "default" ? "" : wanted);
+}
+
+bool SetsClass(const api::Bucket& stored, const std::string& wanted,
+               api::SetBucketClassRequest& request) {
+  request.set_storage_class(wanted);
+  return stored.storage_class() != (wanted == "STANDARD" ? "" : wanted);
+}
+
+bool SetsQuota(const api::Bucket& stored, const uint64_t& bytes, api::SetQuotaRequest& request) {
+  request.set_quota_bytes(bytes);
+  return stored.quota_bytes() != bytes;
+}
+
+bool SetsLimits(const api::Bucket& stored, const api::RateLimits& wanted,
+                api::SetBucketLimitsRequest& request) {
+  *request.mutable_limits() = wanted;
+  return admin::MergeLimits(stored.limits()) != admin::MergeLimits(wanted);
+}
+
 class BucketPlanner {
  public:
   BucketPlanner(const WantedBucket& wanted, BucketApi& api, const AdminCall& admin,
@@ -46,7 +77,7 @@ class BucketPlanner {
     } else {
       problems_.Check(wanted_.line, "name", s3::CheckNewBucketName(wanted_.name));
       if (wanted_.fork.has_value()) {
-        AddCall<v1::admin::Fork>("", wanted_.fork->line, wanted_.fork->value);
+        AddCall("", wanted_.fork->line, wanted_.fork->value);
       } else {
         AddRequest("", wanted_.line, "PUT", "", "");
       }
@@ -66,11 +97,13 @@ class BucketPlanner {
     if (field == "encryption") return PlanEncryption();
     if (field == "versioning") return PlanVersioning();
     if (field == "object_lock") return PlanLock();
-    if (field == "quota") return PlanQuota();
-    if (field == "limits") return PlanLimits();
-    if (field == "undo") return PlanUndoWindow();
-    if (field == "compression") return PlanCompression();
-    if (field == "storage_class") return PlanStorageClass();
+    if (field == "quota") return PlanCall("quota", wanted_.quota_bytes, SetsQuota);
+    if (field == "limits") return PlanCall("limits", wanted_.limits, SetsLimits);
+    if (field == "undo") return PlanCall("undo", wanted_.undo_window_ms, SetsUndo);
+    if (field == "compression")
+      return PlanCall("compression", wanted_.compression, SetsCompression);
+    if (field == "storage_class")
+      return PlanCall("storage_class", wanted_.storage_class, SetsClass);
     if (field == "anonymous") return PlanAcl();
     if (field == "policy") return PlanPolicy();
     if (field == "owner") return PlanOwner();
@@ -94,11 +127,9 @@ class BucketPlanner {
          }});
   }
 
-  template <typename Response, typename Request>
-  void AddCall(const char* setting, int line, const Request& request) {
-    plan_.steps.push_back({setting, line, [&admin = admin_, request] {
-                             Response response;
-                             return admin(request, response);
+  void AddCall(const char* setting, int line, const auto& request) {
+    plan_.steps.push_back({setting, line, [&call = admin_, request] {
+                             return call(request, *admin::Method::Of(request).NewResponse());
                            }});
   }
 
@@ -203,70 +234,15 @@ class BucketPlanner {
     return absl::OkStatus();
   }
 
-  absl::Status PlanUndoWindow() {
-    if (!wanted_.undo_window_ms.has_value()) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
-    const bool is_default = !stored.has_undo() || stored.undo().is_default();
-    const auto& window_ms = wanted_.undo_window_ms->value;
-    if (window_ms.has_value() ? !is_default && stored.undo().window_ms() == *window_ms
-                              : is_default) {
-      return absl::OkStatus();
-    }
-    v1::admin::SetUndoWindowRequest request;
+  // For a setting that GetBucket shows. `differs` also completes the request.
+  template <typename Request, typename Value>
+  absl::Status PlanCall(const char* setting, const std::optional<AtLine<Value>>& wanted,
+                        bool (*differs)(const api::Bucket&, const Value&, Request&)) {
+    if (!wanted.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const api::Bucket stored, ReadSummary());
+    Request request;
     request.set_bucket(wanted_.name);
-    if (window_ms.has_value()) {
-      request.set_window_ms(*window_ms);
-    } else {
-      request.set_window("default");
-    }
-    AddCall<v1::admin::UndoState>("undo", wanted_.undo_window_ms->line, request);
-    return absl::OkStatus();
-  }
-
-  absl::Status PlanCompression() {
-    if (!wanted_.compression.has_value()) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
-    const std::string& wanted = wanted_.compression->value;
-    if (stored.compression() == (wanted == "default" ? "" : wanted)) return absl::OkStatus();
-    v1::admin::SetBucketCompressionRequest request;
-    request.set_bucket(wanted_.name);
-    request.set_compression(wanted);
-    AddCall<v1::admin::Bucket>("compression", wanted_.compression->line, request);
-    return absl::OkStatus();
-  }
-
-  absl::Status PlanStorageClass() {
-    if (!wanted_.storage_class.has_value()) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
-    const auto& [wanted, line] = *wanted_.storage_class;
-    if (stored.storage_class() == (wanted == "STANDARD" ? "" : wanted)) return absl::OkStatus();
-    v1::admin::SetBucketClassRequest request;
-    request.set_bucket(wanted_.name);
-    request.set_storage_class(wanted);
-    AddCall<v1::admin::Bucket>("storage_class", line, request);
-    return absl::OkStatus();
-  }
-
-  absl::Status PlanQuota() {
-    if (!wanted_.quota_bytes.has_value()) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
-    if (stored.quota_bytes() == wanted_.quota_bytes->value) return absl::OkStatus();
-    v1::admin::SetQuotaRequest request;
-    request.set_bucket(wanted_.name);
-    request.set_quota_bytes(wanted_.quota_bytes->value);
-    AddCall<v1::admin::Bucket>("quota", wanted_.quota_bytes->line, request);
-    return absl::OkStatus();
-  }
-
-  absl::Status PlanLimits() {
-    if (!wanted_.limits.has_value()) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
-    if (admin::MergeLimits(stored.limits()) == admin::MergeLimits(wanted_.limits->value))
-      return absl::OkStatus();
-    v1::admin::SetBucketLimitsRequest request;
-    request.set_bucket(wanted_.name);
-    *request.mutable_limits() = wanted_.limits->value;
-    AddCall<v1::admin::Bucket>("limits", wanted_.limits->line, request);
+    if (differs(stored, wanted->value, request)) AddCall(setting, wanted->line, request);
     return absl::OkStatus();
   }
 
@@ -307,7 +283,7 @@ class BucketPlanner {
       v1::admin::AssignBucketRequest request;
       request.set_bucket(wanted_.name);
       request.set_user(wanted_.owner->value);
-      AddCall<v1::admin::AssignBucketResponse>("owner", wanted_.owner->line, request);
+      AddCall("owner", wanted_.owner->line, request);
       // A new bucket has nothing to protect from its creator, who may need to own it to set the policy.
       plan_.steps.back().phase = exists_ ? Phase::kHandOver : Phase::kOpen;
     }
@@ -342,15 +318,6 @@ class BucketPlanner {
   std::string versioning_;  // the stored document
   BucketPlan plan_;
 };
-
-}  // namespace
-
-absl::StatusOr<BucketPlan> PlanBucket(const WantedBucket& wanted, BucketApi& api,
-                                      const AdminCall& admin, Problems& problems) {
-  return BucketPlanner(wanted, api, admin, problems).Plan();
-}
-
-namespace {
 
 using Identities = api::Identities;
 
@@ -631,6 +598,11 @@ class RepetitionFilter {
 };
 
 }  // namespace
+
+absl::StatusOr<BucketPlan> PlanBucket(const WantedBucket& wanted, BucketApi& api,
+                                      const AdminCall& admin, Problems& problems) {
+  return BucketPlanner(wanted, api, admin, problems).Plan();
+}
 
 s3::Supplied DigestDocument(const Document& document) {
   s3::Supplied supplied;

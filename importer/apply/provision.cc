@@ -421,6 +421,35 @@ class Applier {
   std::vector<BucketPlan> plans_;  // of document_.buckets
 };
 
+class LocalBuckets final : public BucketApi {
+ public:
+  LocalBuckets(client::Client& client, const s3::EndpointOptions& options)
+      : operations_(client, options) {
+    principal_.account = s3::iam::kStoreAccount;
+  }
+
+  absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
+                                   const std::string& subresource,
+                                   const std::string& body) override {
+    s3::Request request;
+    request.method = method;
+    const s3::HeaderField scope[] = {{s3::param::kPolicyScope.name, "all"}};
+    if (method == "PUT" && subresource == "policy") request.headers = scope;
+    return operations_.Run(principal_, s3::Caller(), request, bucket, subresource, body);
+  }
+
+  absl::Status CheckEncryption() override {
+    if (operations_.options().accepts_unavailable_keys) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const auto ring, operations_.key_ring().Describe());
+    if (ring.has_value()) return operations_.key_ring().CheckOpens(*ring);
+    return operations_.key_ring().CheckMayCreate();
+  }
+
+ private:
+  s3::LocalOperations operations_;
+  s3::iam::Principal principal_;
+};
+
 }  // namespace
 
 std::string Summary(const Report& report) {
@@ -475,39 +504,6 @@ absl::StatusOr<Report> Provision(const Document& document, client::Client& clien
   origin.Record(kFileEntryPrefix, DigestDocument(applied));
   return report;
 }
-
-namespace {
-
-class LocalBuckets final : public BucketApi {
- public:
-  LocalBuckets(client::Client& client, const s3::EndpointOptions& options)
-      : operations_(client, options) {
-    principal_.account = s3::iam::kStoreAccount;
-  }
-
-  absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
-                                   const std::string& subresource,
-                                   const std::string& body) override {
-    s3::Request request;
-    request.method = method;
-    const s3::HeaderField scope[] = {{s3::param::kPolicyScope.name, "all"}};
-    if (method == "PUT" && subresource == "policy") request.headers = scope;
-    return operations_.Run(principal_, s3::Caller(), request, bucket, subresource, body);
-  }
-
-  absl::Status CheckEncryption() override {
-    if (operations_.options().accepts_unavailable_keys) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const auto ring, operations_.key_ring().Describe());
-    if (ring.has_value()) return operations_.key_ring().CheckOpens(*ring);
-    return operations_.key_ring().CheckMayCreate();
-  }
-
- private:
-  s3::LocalOperations operations_;
-  s3::iam::Principal principal_;
-};
-
-}  // namespace
 
 std::unique_ptr<BucketApi> MakeLocalBuckets(client::Client& client,
                                             const std::string& encryption_key_file,

@@ -10,7 +10,6 @@
 #include "absl/time/time.h"
 #include "client/backup/backup_file.h"
 #include "common/env/files/file_system.h"
-#include "services/master/metadata/shard/shard_rebase.h"
 
 namespace ballast::backup {
 
@@ -59,8 +58,5 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
 
 // The INVALID_ARGUMENT of Restore.
 absl::Status ValidateRestoreOptions(const RestoreOptions& options);
-
-using master::RebaseShard;
-using master::ShardHistory;
 
 }  // namespace ballast::backup

@@ -64,8 +64,7 @@ void AddEventRules(const std::string& bucket, const std::string& document,
 }
 
 absl::StatusOr<DiskConfiguration> ReadDiskConfiguration(const MinioDisks& disks) {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment,
-                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, disks.Open());
   DiskConfiguration found;
   const absl::StatusOr<minio::ServerConfig> server = ReadServerConfig(deployment, disks);
   if (absl::IsUnavailable(server.status())) return server.status();
@@ -164,8 +163,7 @@ std::string LossOf(const config::Subsystem& row, const config::Values& variables
 
 absl::Status CheckNothingEnds(const MinioDisks& disks, const config::Values& variables) {
   if (disks.skips_locked) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const minio::Deployment deployment,
-                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, disks.Open());
   const auto server = ReadServerConfig(deployment, disks).value_or(minio::ServerConfig());
   config::Values all = variables;
   for (const auto& [entry, values] : server.settings) {

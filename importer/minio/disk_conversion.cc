@@ -195,8 +195,7 @@ class BucketDifference {
 absl::Status CopyDifference(const DiskImport& import, Store& destination, const AdminCall& admin,
                             Report& report) {
   const MinioDisks& disks = import.disks;
-  ASSIGN_OR_RETURN(const minio::Deployment deployment,
-                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, disks.Open());
   ImportOptions options = import.options;
   options.consume = false;
   options.source_is_live = disks.is_live;
@@ -359,8 +358,7 @@ absl::StatusOr<std::vector<std::string>> FollowRights(client::Client& client,
                                                       const MinioDisks& disks,
                                                       const ConversionOptions& options,
                                                       client::Cancellation& cancel) {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment,
-                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, disks.Open());
   ASSIGN_OR_RETURN(const Supplied origin,
                    ReadOriginOfImport(client, OriginOfDeployment(deployment.id)));
   if (origin.empty())
@@ -380,8 +378,7 @@ absl::StatusOr<std::vector<std::string>> FollowRights(client::Client& client,
 }
 
 absl::StatusOr<StoredRootAccess> ReadRootAccess(const MinioDisks& disks) {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment,
-                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, disks.Open());
   const absl::StatusOr<minio::ServerConfig> config = ReadServerConfig(deployment, disks);
   if (config.ok() && config->root_access) return StoredRootAccess{true};
   StoredRootAccess access{false};

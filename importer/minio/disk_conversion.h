@@ -13,10 +13,10 @@
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
 #include "common/types/chunks/erasure_profile.h"
+#include "importer/minio/disks/deployment.h"
 
 // Converts the disks of a stopped MinIO (importer/minio/FORMATS.md). The functions block.
 // Texts in their results are single printable lines without secrets.
-// The CMake library is disk_conversion.
 
 namespace ballast::client {
 class Client;
@@ -27,10 +27,6 @@ class Router;
 }  // namespace ballast::s3
 
 namespace ballast::s3::importer {
-
-namespace minio {
-class DiskFiles;
-}  // namespace minio
 
 struct MinioDisks {
   // The directories that contain .minio.sys, of all sets and pools, in any order. One that is missing
@@ -47,6 +43,8 @@ struct MinioDisks {
   bool skips_locked = false;
   bool is_live = false;
   std::map<std::string, std::string> variables = {};  // they override the stored configuration
+
+  absl::StatusOr<minio::Deployment> Open() const { return minio::OpenDeployment(paths, files); }
 };
 
 // Of each file system, which a copy beside a running MinIO leaves to it.
@@ -81,7 +79,6 @@ struct DiskSurvey {
   uint64_t versions = 0;
   uint64_t markers = 0;
   uint64_t bytes = 0;
-  uint64_t largest_key_bytes = 0;  // of all versions of one key
   uint64_t users = 0;
   uint64_t service_accounts = 0;
   // Data that cannot be converted, as "BUCKET/KEY (VERSION): REASON". At most 10,000 are listed.
@@ -122,7 +119,7 @@ struct ConversionOptions {
   std::function<absl::Status()> await_safety = nullptr;
   enum class Stage {
     kAll,
-    kDifference,  // only CopyDifference (live/difference.h), which deletes from the store
+    kDifference,  // only CopyDifference, which deletes from the store
     kRest,        // after kDifference has ended without a failure, and without `consume`
   };
   Stage stage = Stage::kAll;

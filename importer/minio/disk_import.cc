@@ -30,36 +30,6 @@
 namespace ballast::s3::importer {
 namespace {
 
-// Deletes MinIO's files of copied keys in batches, which share one check of the store's redundancy and
-// one sync of each disk. A key that is still queued when the process ends is whole in both stores.
-// Add is thread-safe; the other methods are for the thread that lists. Its arguments outlive it.
-class RemovalQueue {
- public:
-  // `await_safety`: as in ConversionOptions.
-  RemovalQueue(const minio::Deployment& deployment, Report& report,
-               const std::function<absl::Status()>& await_safety)
-      : deployment_(deployment), report_(report), await_safety_(await_safety) {}
-
-  // As BucketJob::consume.
-  absl::Status Add(const History& history);
-  // Before each listing, which must not see a key while that is being deleted.
-  void BeginListing(const std::string& bucket);
-  void FlushIfLong();
-  // A key that is not deleted gets a note in the report.
-  void Flush();
-  // Also before the first listing, which finishes the keys that a killed process has marked.
-  absl::Status SyncDisks() const;
-
- private:
-  const minio::Deployment& deployment_;
-  Report& report_;
-  const std::function<absl::Status()>& await_safety_;
-  std::string bucket_;
-  absl::Mutex mu_;
-  std::vector<std::shared_ptr<const minio::StoredKey>> keys_ ABSL_GUARDED_BY(mu_);
-  uint64_t memory_bytes_ ABSL_GUARDED_BY(mu_) = 0;
-};
-
 constexpr uint64_t kQueuedMemoryBytesMax = MiB(128);
 constexpr uint64_t kParsedRecordBytes = KiB(2);
 constexpr size_t kRemovalThreadsMax = 16;
@@ -73,60 +43,84 @@ void AdvanceEach(std::vector<absl::Status>& statuses,
   RunInParallel(statuses.size(), advance, kRemovalThreadsMax);
 }
 
-absl::Status RemovalQueue::Add(const History& history) {
-  const std::shared_ptr<const minio::StoredKey>& stored = history.front().stored->key;
-  RETURN_IF_ERROR(minio::CheckNoStaleVersions(*stored));
-  const absl::MutexLock lock(&mu_);
-  keys_.push_back(stored);
-  for (const minio::StoredKey::MetaFile& file : stored->files)
-    memory_bytes_ += file.bytes.size() + kParsedRecordBytes * history.size();
-  return absl::OkStatus();
-}
+// Deletes MinIO's files of copied keys in batches, which share one check of the store's redundancy and
+// one sync of each disk. A key that is still queued when the process ends is whole in both stores.
+// Add is thread-safe; the other methods are for the thread that lists. Its arguments outlive it.
+class RemovalQueue {
+ public:
+  // `await_safety`: as in ConversionOptions.
+  RemovalQueue(const minio::Deployment& deployment, Report& report,
+               const std::function<absl::Status()>& await_safety)
+      : deployment_(deployment), report_(report), await_safety_(await_safety) {}
 
-void RemovalQueue::BeginListing(const std::string& bucket) {
-  Flush();
-  bucket_ = bucket;
-}
-
-void RemovalQueue::FlushIfLong() {
-  {
+  // As BucketJob::consume.
+  absl::Status Add(const History& history) {
+    const std::shared_ptr<const minio::StoredKey>& stored = history.front().stored->key;
+    RETURN_IF_ERROR(minio::CheckNoStaleVersions(*stored));
     const absl::MutexLock lock(&mu_);
-    if (memory_bytes_ < kQueuedMemoryBytesMax) return;
+    keys_.push_back(stored);
+    for (const minio::StoredKey::MetaFile& file : stored->files)
+      memory_bytes_ += file.bytes.size() + kParsedRecordBytes * history.size();
+    return absl::OkStatus();
   }
-  Flush();
-}
 
-void RemovalQueue::Flush() {
-  std::vector<std::shared_ptr<const minio::StoredKey>> keys;
-  {
-    const absl::MutexLock lock(&mu_);
-    keys.swap(keys_);
-    memory_bytes_ = 0;
+  // Before each listing, which must not see a key while that is being deleted.
+  void BeginListing(const std::string& bucket) {
+    Flush();
+    bucket_ = bucket;
   }
-  if (keys.empty()) return;
-  std::vector<absl::Status> statuses(keys.size(), await_safety_());
-  AdvanceEach(statuses, [&](size_t i) { return minio::MarkKey(*keys[i]); });
-  const absl::Status synced = SyncDisks();
-  AdvanceEach(statuses,
-              [&](size_t i) { return synced.ok() ? minio::RemoveMarkedKey(*keys[i]) : synced; });
-  for (size_t i = 0; i < keys.size(); ++i) {
-    if (statuses[i].ok()) continue;
-    --report_.counts.consumed;
-    report_.AddNote(bucket_, keys[i]->key, absl::StrCat("not deleted: ", statuses[i].message()));
-  }
-}
 
-absl::Status RemovalQueue::SyncDisks() const {
-  std::vector<std::string> disks;
-  for (const minio::ErasureSet& set : deployment_.sets)
-    disks.insert(disks.end(), set.disks.begin(), set.disks.end());
-  std::vector<absl::Status> statuses(disks.size());
-  AdvanceEach(statuses, [&](size_t i) {
-    return minio::RunStep(deployment_.files, {minio::FileStep::kSync, disks[i]}).status;
-  });
-  for (const absl::Status& status : statuses) RETURN_IF_ERROR(status);
-  return absl::OkStatus();
-}
+  void FlushIfLong() {
+    {
+      const absl::MutexLock lock(&mu_);
+      if (memory_bytes_ < kQueuedMemoryBytesMax) return;
+    }
+    Flush();
+  }
+
+  // A key that is not deleted gets a note in the report.
+  void Flush() {
+    std::vector<std::shared_ptr<const minio::StoredKey>> keys;
+    {
+      const absl::MutexLock lock(&mu_);
+      keys.swap(keys_);
+      memory_bytes_ = 0;
+    }
+    if (keys.empty()) return;
+    std::vector<absl::Status> statuses(keys.size(), await_safety_());
+    AdvanceEach(statuses, [&](size_t i) { return minio::MarkKey(*keys[i]); });
+    const absl::Status synced = SyncDisks();
+    AdvanceEach(statuses,
+                [&](size_t i) { return synced.ok() ? minio::RemoveMarkedKey(*keys[i]) : synced; });
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (statuses[i].ok()) continue;
+      --report_.counts.consumed;
+      report_.AddNote(bucket_, keys[i]->key, absl::StrCat("not deleted: ", statuses[i].message()));
+    }
+  }
+
+  // Also before the first listing, which finishes the keys that a killed process has marked.
+  absl::Status SyncDisks() const {
+    std::vector<std::string> disks;
+    for (const minio::ErasureSet& set : deployment_.sets)
+      disks.insert(disks.end(), set.disks.begin(), set.disks.end());
+    std::vector<absl::Status> statuses(disks.size());
+    AdvanceEach(statuses, [&](size_t i) {
+      return minio::RunStep(deployment_.files, {minio::FileStep::kSync, disks[i]}).status;
+    });
+    for (const absl::Status& status : statuses) RETURN_IF_ERROR(status);
+    return absl::OkStatus();
+  }
+
+ private:
+  const minio::Deployment& deployment_;
+  Report& report_;
+  const std::function<absl::Status()>& await_safety_;
+  std::string bucket_;
+  absl::Mutex mu_;
+  std::vector<std::shared_ptr<const minio::StoredKey>> keys_ ABSL_GUARDED_BY(mu_);
+  uint64_t memory_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+};
 
 absl::Status CheckConsumable(const minio::Deployment& deployment) {
   for (const minio::ErasureSet& set : deployment.sets) {
@@ -170,8 +164,7 @@ struct DiskOutcome {
 
 absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destination,
                                         const AdminCall& admin, Report& report) {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment,
-                   minio::OpenDeployment(import.disks.paths, import.disks.files));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, import.disks.Open());
   if (import.options.consume) RETURN_IF_ERROR(CheckConsumable(deployment));
   for (const std::string& note : deployment.notes) report.AddNote("", "disks", note);
   RETURN_IF_ERROR(CheckMasterKey(deployment, import.disks));
@@ -205,7 +198,6 @@ absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destina
   removals.Flush();
   outcome.survey.shards = source.shards();
   outcome.survey.deployment_id = deployment.id;
-  outcome.survey.largest_key_bytes = source.largest_key_bytes();
   return outcome;
 }
 
@@ -231,8 +223,7 @@ absl::StatusOr<DiskSurvey> DiskImport::Survey(Report& report) const {
 
 absl::StatusOr<SpaceNeeds> DiskImport::Forecast(Store* destination, const AdminCall& admin,
                                                 bool with_reserves, Report& report) const {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment,
-                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, disks.Open());
   DiskStore source(deployment, options, report, cancel, disks.kms_secret_key);
   ASSIGN_OR_RETURN(const Selection buckets, SelectBuckets(selection, deployment, source));
   ASSIGN_OR_RETURN(DestinationSpace space, MeasureDestination(admin, disks.paths, cancel));

@@ -200,14 +200,9 @@ class DiskStore::Keys final : public KeyStream {
       if (stored->versions.empty()) continue;
       if (stored->key.empty() && stored->files.empty()) return stored->versions.front().problem;
       if (stored->key.empty()) continue;  // a file xl.meta in the bucket's own directory
-      History history = HistoryOf(stored, store_.master_key_);
-      KeyHistory found{stored->key, std::move(history)};
-      uint64_t bytes = 0;
-      for (const Entry& entry : found.history) bytes += entry.obstacle.ok() ? entry.size_bytes : 0;
-      if (bytes > store_.largest_key_bytes_) store_.largest_key_bytes_ = bytes;
       for (const minio::Version& version : stored->versions)
         KeepSafest(version.record, store_.shards_);
-      return found;
+      return KeyHistory{stored->key, HistoryOf(stored, store_.master_key_)};
     }
     return absl::CancelledError("interrupted");
   }

@@ -40,7 +40,6 @@ class DiskStore final : public Store {
                                       bool versions) override;
 
   // Of the keys listed so far.
-  uint64_t largest_key_bytes() const { return largest_key_bytes_; }
   ErasureProfile shards() const { return shards_; }  // as in DiskSurvey
 
   void set_before_listing(std::function<void(const std::string& bucket)> hook) {
@@ -59,7 +58,6 @@ class DiskStore final : public Store {
   const ImportOptions& options_;
   Report& report_;
   const std::string master_key_;
-  std::atomic<uint64_t> largest_key_bytes_ = 0;
   ErasureProfile shards_;
   std::function<void(const std::string&)> before_listing_;
 };

@@ -86,8 +86,7 @@ absl::StatusOr<std::vector<IdentityFile>> ListIdentityFiles(const minio::Deploym
 }
 
 absl::StatusOr<SkippedData> ListSkippedData(const MinioDisks& disks, const Report& report) {
-  ASSIGN_OR_RETURN(const minio::Deployment deployment,
-                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, disks.Open());
   const auto failed = report.FailedVersions();
   SkippedData skipped{{}, report.failure_count() - failed.size()};
   bool has_unreadable_identity = false;
@@ -119,8 +118,7 @@ absl::StatusOr<DiskSurvey> SurveyAsVersion1(MinioDisks disks, const client::Canc
   disks.kms_secret_key.clear();
   disks.skips_locked = true;
   ASSIGN_OR_RETURN(DiskSurvey survey, SurveyDisks(disks, cancel));
-  ASSIGN_OR_RETURN(const minio::Deployment deployment,
-                   minio::OpenDeployment(disks.paths, disks.files));
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, disks.Open());
   ASSIGN_OR_RETURN(const auto buckets, minio::ListTopDirectories(deployment));
   for (const std::string& bucket : buckets)
     RETURN_IF_ERROR(AddCompressedVersions(deployment, bucket, cancel, survey.skipped));

@@ -32,35 +32,6 @@
 namespace ballast::s3::importer {
 namespace {
 
-// The identities that earlier runs have imported from the job's source. They get the changes that the
-// source has made since, and keep those made at the destination. Names are those of admin::OriginName.
-class FollowedIdentities {
- public:
-  explicit FollowedIdentities(const StoreJob& job) : job_(job) {}
-
-  absl::Status Load();
-  bool empty() const { return earlier_.empty(); }
-  bool Contains(const std::string& name) const { return earlier_.contains(name); }
-
-  // Takes all rights from those that `is_gone` selects: it disables users, keys and groups, and empties mappings.
-  absl::Status Revoke(absl::FunctionRef<bool(const std::string& name)> is_gone);
-
-  // Reduces an entry of the source to what the source has changed. False if nothing is to be sent.
-  bool Reduce(const std::string& name, admin::Message& entry);
-
-  // The destination now follows the entry. That is durable after the next Save.
-  void Adopt(const std::string& name, const admin::Message& entry);
-  absl::Status Save();
-
- private:
-  const StoreJob& job_;
-  Supplied earlier_;  // the source's values at the last run
-  api::Identities exported_;
-  Supplied stored_;  // its digests
-  Supplied unsaved_;
-  Supplied disputed_;  // the earlier values of the fields that both stores have changed
-};
-
 constexpr int kRevocationsPerRequest = 250;
 
 std::string DigestOrDefault(const Supplied& supplied, const std::string& name,
@@ -117,106 +88,127 @@ const admin::Message& AddRevoked(const api::Identities::Mapping& mapping, api::I
   return added;
 }
 
-absl::Status FollowedIdentities::Load() {
-  ASSIGN_OR_RETURN(earlier_, ReadImportOrigin(job_));
-  std::erase_if(earlier_,
-                [](const auto& one) { return absl::StartsWith(one.first, kBucketOriginPrefix); });
-  if (earlier_.empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(job_.admin(api::ExportIdentitiesRequest(), exported_));
-  admin::SplitPrimaryKeys(exported_);
-  stored_ = admin::DigestIdentities(exported_);
-  return absl::OkStatus();
-}
+// The identities that earlier runs have imported from the job's source. They get the changes that the
+// source has made since, and keep those made at the destination. Names are those of admin::OriginName.
+class FollowedIdentities {
+ public:
+  explicit FollowedIdentities(const StoreJob& job) : job_(job) {}
 
-absl::Status FollowedIdentities::Revoke(absl::FunctionRef<bool(const std::string& name)> is_gone) {
-  api::ImportIdentitiesRequest request;
-  request.set_skip_problems(true);
-  int waiting = 0;
-  const auto send = [&]() -> absl::Status {
-    api::ImportIdentitiesResponse response;
-    if (std::exchange(waiting, 0) != 0 && !job_.options.dry_run)
-      RETURN_IF_ERROR(job_.admin(request, response));
-    request.clear_identities();
-    for (const auto& entry : response.problems()) {
-      const std::string name = absl::StrCat(entry.kind(), " ", entry.name());
-      job_.report.AddFailure("", "", name,
-                             absl::StrCat(name, " cannot be revoked: ", entry.problem()));
-      unsaved_.erase(name);
-    }
-    return Save();
-  };
-  const auto revoke = [&](const auto& entries) -> absl::Status {
-    for (const auto& entry : entries) {
-      const std::string name = admin::OriginName(entry);
-      if (!Contains(name) || !is_gone(name)) continue;
-      api::Identities revoked;
-      FieldDigests after = admin::DigestFields(AddRevoked(entry, revoked));
-      const bool is_in_force = absl::c_any_of(after, [&](const auto& field) {
-        return field.second != DigestOrDefault(stored_, name, field.first);
-      });
-      after.insert(earlier_[name].begin(), earlier_[name].end());
-      // What an administrator has enabled again stays so, and what one has disabled never comes back.
-      if (after == earlier_[name] || !is_in_force) continue;
-      unsaved_[name] = earlier_[name] = std::move(after);
-      request.mutable_identities()->MergeFrom(revoked);
-      job_.report.AddNote("", name, "it is revoked, because the source no longer has it as it was");
-      ++job_.report.counts.identities;
-      if (++waiting == kRevocationsPerRequest) RETURN_IF_ERROR(send());
-    }
-    return send();
-  };
-  RETURN_IF_ERROR(revoke(exported_.keys()));
-  RETURN_IF_ERROR(revoke(exported_.users()));
-  RETURN_IF_ERROR(revoke(exported_.ldap().mappings()));
-  return revoke(exported_.groups());
-}
-
-bool FollowedIdentities::Reduce(const std::string& name, admin::Message& entry) {
-  if (!Contains(name)) return true;
-  for (const auto& [field, digest] : earlier_.at(name)) SetToDefault(entry, field);
-  if (job_.options.force_settings) return true;
-  const bool is_holder = absl::StartsWith(name, "user ") || absl::StartsWith(name, "key ");
-  if (!stored_.contains(name)) {
-    // Nobody has a removed policy or group, and an entry of the source may need it.
-    if (!is_holder && !absl::StartsWith(name, "mapping ")) return true;
-    if (!is_holder && DigestOrDefault(earlier_, name, "policies").empty()) return true;
-    job_.report.AddNote("", name, "it was removed here; --force-settings copies it anyway");
-    return false;
+  absl::Status Load() {
+    ASSIGN_OR_RETURN(earlier_, ReadImportOrigin(job_));
+    std::erase_if(earlier_,
+                  [](const auto& one) { return absl::StartsWith(one.first, kBucketOriginPrefix); });
+    if (earlier_.empty()) return absl::OkStatus();
+    RETURN_IF_ERROR(job_.admin(api::ExportIdentitiesRequest(), exported_));
+    admin::SplitPrimaryKeys(exported_);
+    stored_ = admin::DigestIdentities(exported_);
+    return absl::OkStatus();
   }
-  bool has_change = false;
-  admin::OmitFields(entry, [&](const std::string& field, const std::string& digest) {
-    const std::string before = EarlierDigest(earlier_, name, field);
-    const std::string here = DigestOrDefault(stored_, name, field);
-    if (digest == here) return true;
-    if (digest == before) {
-      job_.report.AddNote("", name,
-                          absl::StrCat("it keeps the value of '", field,
-                                       "' that it got here; --force-settings copies the source's"));
-      return true;
-    }
-    if (here == before) {
-      has_change = true;
+
+  bool empty() const { return earlier_.empty(); }
+  bool Contains(const std::string& name) const { return earlier_.contains(name); }
+
+  // Takes all rights from those that `is_gone` selects: it disables users, keys and groups, and empties mappings.
+  absl::Status Revoke(absl::FunctionRef<bool(const std::string& name)> is_gone) {
+    api::ImportIdentitiesRequest request;
+    request.set_skip_problems(true);
+    int waiting = 0;
+    const auto send = [&]() -> absl::Status {
+      api::ImportIdentitiesResponse response;
+      if (std::exchange(waiting, 0) != 0 && !job_.options.dry_run)
+        RETURN_IF_ERROR(job_.admin(request, response));
+      request.clear_identities();
+      for (const auto& entry : response.problems()) {
+        const std::string name = absl::StrCat(entry.kind(), " ", entry.name());
+        job_.report.AddFailure("", "", name,
+                               absl::StrCat(name, " cannot be revoked: ", entry.problem()));
+        unsaved_.erase(name);
+      }
+      return Save();
+    };
+    const auto revoke = [&](const auto& entries) -> absl::Status {
+      for (const auto& entry : entries) {
+        const std::string name = admin::OriginName(entry);
+        if (!Contains(name) || !is_gone(name)) continue;
+        api::Identities revoked;
+        FieldDigests after = admin::DigestFields(AddRevoked(entry, revoked));
+        const bool is_in_force = absl::c_any_of(after, [&](const auto& field) {
+          return field.second != DigestOrDefault(stored_, name, field.first);
+        });
+        after.insert(earlier_[name].begin(), earlier_[name].end());
+        // What an administrator has enabled again stays so, and what one has disabled never comes back.
+        if (after == earlier_[name] || !is_in_force) continue;
+        unsaved_[name] = earlier_[name] = std::move(after);
+        request.mutable_identities()->MergeFrom(revoked);
+        job_.report.AddNote("", name,
+                            "it is revoked, because the source no longer has it as it was");
+        ++job_.report.counts.identities;
+        if (++waiting == kRevocationsPerRequest) RETURN_IF_ERROR(send());
+      }
+      return send();
+    };
+    RETURN_IF_ERROR(revoke(exported_.keys()));
+    RETURN_IF_ERROR(revoke(exported_.users()));
+    RETURN_IF_ERROR(revoke(exported_.ldap().mappings()));
+    return revoke(exported_.groups());
+  }
+
+  // Reduces an entry of the source to what the source has changed. False if nothing is to be sent.
+  bool Reduce(const std::string& name, admin::Message& entry) {
+    if (!Contains(name)) return true;
+    for (const auto& [field, digest] : earlier_.at(name)) SetToDefault(entry, field);
+    if (job_.options.force_settings) return true;
+    const bool is_holder = absl::StartsWith(name, "user ") || absl::StartsWith(name, "key ");
+    if (!stored_.contains(name)) {
+      // Nobody has a removed policy or group, and an entry of the source may need it.
+      if (!is_holder && !absl::StartsWith(name, "mapping ")) return true;
+      if (!is_holder && DigestOrDefault(earlier_, name, "policies").empty()) return true;
+      job_.report.AddNote("", name, "it was removed here; --force-settings copies it anyway");
       return false;
     }
-    disputed_[name][field] = before;
-    job_.report.AddFailure("", "", name,
-                           absl::StrCat(name, ": '", field,
-                                        "' was changed in both stores; make them equal, or pass "
-                                        "--force-settings"));
-    return true;
-  });
-  return has_change;
-}
+    bool has_change = false;
+    admin::OmitFields(entry, [&](const std::string& field, const std::string& digest) {
+      const std::string before = EarlierDigest(earlier_, name, field);
+      const std::string here = DigestOrDefault(stored_, name, field);
+      if (digest == here) return true;
+      if (digest == before) {
+        job_.report.AddNote(
+            "", name,
+            absl::StrCat("it keeps the value of '", field,
+                         "' that it got here; --force-settings copies the source's"));
+        return true;
+      }
+      if (here == before) {
+        has_change = true;
+        return false;
+      }
+      disputed_[name][field] = before;
+      job_.report.AddFailure("", "", name,
+                             absl::StrCat(name, ": '", field,
+                                          "' was changed in both stores; make them equal, or pass "
+                                          "--force-settings"));
+      return true;
+    });
+    return has_change;
+  }
 
-void FollowedIdentities::Adopt(const std::string& name, const admin::Message& entry) {
-  FieldDigests digests = std::move(disputed_[name]);
-  digests.merge(admin::DigestFields(entry));
-  if (!Contains(name) || digests != earlier_.at(name)) unsaved_[name] = std::move(digests);
-}
+  // The destination now follows the entry. That is durable after the next Save.
+  void Adopt(const std::string& name, const admin::Message& entry) {
+    FieldDigests digests = std::move(disputed_[name]);
+    digests.merge(admin::DigestFields(entry));
+    if (!Contains(name) || digests != earlier_.at(name)) unsaved_[name] = std::move(digests);
+  }
 
-absl::Status FollowedIdentities::Save() {
-  return ChangeImportOrigin(job_, std::exchange(unsaved_, {}));
-}
+  absl::Status Save() { return ChangeImportOrigin(job_, std::exchange(unsaved_, {})); }
+
+ private:
+  const StoreJob& job_;
+  Supplied earlier_;  // the source's values at the last run
+  api::Identities exported_;
+  Supplied stored_;  // its digests
+  Supplied unsaved_;
+  Supplied disputed_;  // the earlier values of the fields that both stores have changed
+};
 
 absl::StatusOr<config::Settings> FetchSourceSettings(const StoreJob& job,
                                                      const StoreOptions& source) {

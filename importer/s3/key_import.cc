@@ -325,8 +325,18 @@ absl::StatusOr<Entry> CopyMarker(const BucketJob& job, const std::string& key, c
   return copy;
 }
 
-}  // namespace
+// Checks that the source would send the version.
+absl::Status ProbeEntry(const BucketJob& job, const std::string& key, const Entry& entry) {
+  if (entry.stored != nullptr) return entry.obstacle;
+  return entry.is_marker ? absl::OkStatus() : HeadSource(job, key, entry).status();
+}
 
+// Streams one version or marker of the source into the destination, counts it, and returns the new
+// entry. `current` is the destination's newest entry, or null; the write is conditional on it.
+// Bytes that contradict the source's ETag or checksum never become a version.
+//
+// Errors: those of RemoteStore; DATA_LOSS for wrong bytes; ABORTED or NOT_FOUND if either side has
+// changed. After UNAVAILABLE the entry may have been written.
 absl::StatusOr<Entry> CopyEntry(const BucketJob& job, const std::string& key, const Entry& entry,
                                 const Entry* current) {
   if (!job.options.dry_run) {
@@ -340,24 +350,13 @@ absl::StatusOr<Entry> CopyEntry(const BucketJob& job, const std::string& key, co
   return entry;
 }
 
-absl::Status ProbeEntry(const BucketJob& job, const std::string& key, const Entry& entry) {
-  if (entry.stored != nullptr) return entry.obstacle;
-  return entry.is_marker ? absl::OkStatus() : HeadSource(job, key, entry).status();
-}
-
+// Whether an error of these functions says that the version is encrypted with SSE-C.
 bool NeedsCustomerKey(const absl::Status& status) {
   return ErrorCodeOf(status) == kCustomerKeyCode;
 }
 
-absl::StatusOr<std::optional<StoreRequest>> PlanTags(const BucketJob& job, const std::string& key,
-                                                     const Entry& entry, const Entry& copy) {
-  const StoreRequest target = job.VersionRequest(key, copy);
-  ASSIGN_OR_RETURN(const Tags wanted, ReadTags(job.source, job.SourceRequest(key, entry)));
-  ASSIGN_OR_RETURN(const Tags found, ReadTags(job.destination, target));
-  if (wanted == found) return std::nullopt;
-  return TagsRequest(target, wanted);
-}
-
+// Brings the lock of an earlier copy up to the source's, but never weakens it. Replaces its tags if
+// the options ask for that. Returns whether anything differed.
 absl::StatusOr<bool> RefreshAttributes(const BucketJob& job, const std::string& key,
                                        const Entry& entry, const Entry& copy) {
   const StoreRequest original = job.SourceRequest(key, entry);
@@ -374,8 +373,6 @@ absl::StatusOr<bool> RefreshAttributes(const BucketJob& job, const std::string& 
   RETURN_IF_ERROR(PutAttribute(job, *update));
   return true;
 }
-
-namespace {
 
 // Wrong bytes that come twice are wrong in the source.
 constexpr uint32_t kDataLossRetries = 1;
@@ -707,6 +704,15 @@ class KeyImport {
 };
 
 }  // namespace
+
+absl::StatusOr<std::optional<StoreRequest>> PlanTags(const BucketJob& job, const std::string& key,
+                                                     const Entry& entry, const Entry& copy) {
+  const StoreRequest target = job.VersionRequest(key, copy);
+  ASSIGN_OR_RETURN(const Tags wanted, ReadTags(job.source, job.SourceRequest(key, entry)));
+  ASSIGN_OR_RETURN(const Tags found, ReadTags(job.destination, target));
+  if (wanted == found) return std::nullopt;
+  return TagsRequest(target, wanted);
+}
 
 KeyOutcome ImportKey(const BucketJob& job, KeyWork work) {
   return KeyImport(job, std::move(work)).Run();

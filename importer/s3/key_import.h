@@ -12,29 +12,9 @@
 
 namespace ballast::s3::importer {
 
-// Streams one version or marker of the source into the destination, counts it, and returns the new
-// entry. `current` is the destination's newest entry, or null; the write is conditional on it.
-// Bytes that contradict the source's ETag or checksum never become a version.
-//
-// Errors: those of RemoteStore; DATA_LOSS for wrong bytes; ABORTED or NOT_FOUND if either side has
-// changed. After UNAVAILABLE the entry may have been written.
-absl::StatusOr<Entry> CopyEntry(const BucketJob& job, const std::string& key, const Entry& entry,
-                                const Entry* current);
-
-// Checks that the source would send the version.
-absl::Status ProbeEntry(const BucketJob& job, const std::string& key, const Entry& entry);
-
-// Whether an error of these functions says that the version is encrypted with SSE-C.
-bool NeedsCustomerKey(const absl::Status& status);
-
 // The request that gives an earlier copy the tags of its original. Absent if it has them.
 absl::StatusOr<std::optional<StoreRequest>> PlanTags(const BucketJob& job, const std::string& key,
                                                      const Entry& entry, const Entry& copy);
-
-// Brings the lock of an earlier copy up to the source's, but never weakens it. Replaces its tags if
-// the options ask for that. Returns whether anything differed.
-absl::StatusOr<bool> RefreshAttributes(const BucketJob& job, const std::string& key,
-                                       const Entry& entry, const Entry& copy);
 
 inline constexpr char kStorageFullCode[] = "InsufficientStorage";
 inline bool IsStorageFull(const absl::Status& status) {

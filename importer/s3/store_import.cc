@@ -26,11 +26,6 @@
 namespace ballast::s3::importer {
 namespace {
 
-absl::Status DifferentSettingError() {
-  return absl::FailedPreconditionError(
-      "the destination has a different one; --force-settings copies it anyway");
-}
-
 // What a Ballast reports with a bucket's quota.
 struct NativeSettings {
   std::optional<uint64_t> undo_window_ms;  // absent: the default
@@ -63,12 +58,12 @@ absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucke
   native.limits = {number("ballast_requests_per_second").value_or(0),
                    number("ballast_bytes_per_second").value_or(0)};
   for (const char* name : {"size", "quota"}) {
-    const auto bytes = json.find(name);
-    if (bytes == json.end() || !bytes->is_number_unsigned() || *bytes == 0) continue;
+    const uint64_t bytes = number(name).value_or(0);
+    if (bytes == 0) continue;
     if (const auto type = json.find("quotatype"); type != json.end() && *type == "fifo") {
       return absl::UnimplementedError("Ballast has no quota that deletes old objects");
     }
-    return bytes->get<uint64_t>();
+    return bytes;
   }
   return 0;
 }
@@ -83,6 +78,18 @@ absl::StatusOr<api::Bucket> ReadDestinationBucket(const StoreJob& job, const std
   return found;
 }
 
+// `is_set`: the destination has another value, and not the default.
+absl::Status ReplaceSetting(const StoreJob& job, bool is_set, const admin::Message& request) {
+  if (is_set && !job.options.force_settings) {
+    return absl::FailedPreconditionError(
+        "the destination has a different one; --force-settings copies it anyway");
+  }
+  if (!job.options.dry_run)
+    RETURN_IF_ERROR(job.admin(request, *admin::Method::Of(request).NewResponse()));
+  ++job.report.counts.settings;
+  return absl::OkStatus();
+}
+
 absl::Status CopyQuota(const StoreJob& job, const std::string& bucket, NativeSettings& native) {
   ASSIGN_OR_RETURN(const uint64_t bytes, ReadQuota(job, bucket, native));
   if (bytes == 0) return absl::OkStatus();
@@ -94,15 +101,10 @@ absl::Status CopyQuota(const StoreJob& job, const std::string& bucket, NativeSet
         "--destination-key cannot set it; run 'ballast bucket quota ", bucket, " ", bytes, "'"));
   }
   if (found.quota_bytes() == bytes) return absl::OkStatus();
-  if (found.quota_bytes() != 0 && !job.options.force_settings) {
-    return DifferentSettingError();
-  }
   api::SetQuotaRequest set;
   set.set_bucket(bucket);
   set.set_quota_bytes(bytes);
-  if (!job.options.dry_run) RETURN_IF_ERROR(job.admin(set, found));
-  ++job.report.counts.settings;
-  return absl::OkStatus();
+  return ReplaceSetting(job, found.quota_bytes() != 0, set);
 }
 
 absl::Status CopyUndoWindow(const StoreJob& job, const std::string& bucket, uint64_t window_ms) {
@@ -112,16 +114,12 @@ absl::Status CopyUndoWindow(const StoreJob& job, const std::string& bucket, uint
                      window_ms / 1000, "s'"));
   }
   ASSIGN_OR_RETURN(const api::Bucket found, ReadDestinationBucket(job, bucket));
-  if (found.has_undo() && !found.undo().is_default()) {
-    if (found.undo().window_ms() == window_ms) return absl::OkStatus();
-    if (!job.options.force_settings) return DifferentSettingError();
-  }
+  const bool is_set = found.has_undo() && !found.undo().is_default();
+  if (is_set && found.undo().window_ms() == window_ms) return absl::OkStatus();
   api::SetUndoWindowRequest set;
   set.set_bucket(bucket);
   set.set_window_ms(window_ms);
-  if (api::UndoState state; !job.options.dry_run) RETURN_IF_ERROR(job.admin(set, state));
-  ++job.report.counts.settings;
-  return absl::OkStatus();
+  return ReplaceSetting(job, is_set, set);
 }
 
 absl::Status CopyRateLimits(const StoreJob& job, const std::string& bucket,
@@ -134,12 +132,9 @@ absl::Status CopyRateLimits(const StoreJob& job, const std::string& bucket,
                                                       admin::LimitsText(set.limits()),
                                                       " with 'ballast bucket limit'"));
   }
-  ASSIGN_OR_RETURN(api::Bucket found, ReadDestinationBucket(job, bucket));
+  ASSIGN_OR_RETURN(const api::Bucket found, ReadDestinationBucket(job, bucket));
   if (admin::MergeLimits(found.limits()) == limits) return absl::OkStatus();
-  if (found.has_limits() && !job.options.force_settings) return DifferentSettingError();
-  if (!job.options.dry_run) RETURN_IF_ERROR(job.admin(set, found));
-  ++job.report.counts.settings;
-  return absl::OkStatus();
+  return ReplaceSetting(job, found.has_limits(), set);
 }
 
 absl::Status CopyCompression(const StoreJob& job, const std::string& bucket) {
@@ -156,12 +151,9 @@ absl::Status CopyCompression(const StoreJob& job, const std::string& bucket) {
         absl::StrCat("--destination-key cannot set it; run 'ballast bucket compression ", bucket,
                      " ", set.compression(), "'"));
   }
-  ASSIGN_OR_RETURN(api::Bucket found, ReadDestinationBucket(job, bucket));
+  ASSIGN_OR_RETURN(const api::Bucket found, ReadDestinationBucket(job, bucket));
   if (found.compression() == set.compression()) return absl::OkStatus();
-  if (found.has_compression() && !job.options.force_settings) return DifferentSettingError();
-  if (!job.options.dry_run) RETURN_IF_ERROR(job.admin(set, found));
-  ++job.report.counts.settings;
-  return absl::OkStatus();
+  return ReplaceSetting(job, found.has_compression(), set);
 }
 
 // The arguments outlive the result.
@@ -228,56 +220,6 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
   return absl::IsUnavailable(status) ? status : absl::OkStatus();
 }
 
-}  // namespace
-
-void CloseRemovedBuckets(const StoreJob& job, const Selection& all) {
-  // ImportBuckets reports a failure.
-  Supplied origins = ReadImportOrigin(job).value_or(Supplied());
-  for (const auto& [name, digests] : origins) {
-    if (!absl::StartsWith(name, kBucketOriginPrefix) || !digests.contains("policy")) continue;
-    const std::string bucket(absl::StripPrefix(name, kBucketOriginPrefix));
-    if (all.contains(bucket)) continue;
-    BucketJob removed = JobOfBucket(job, bucket, origins);
-    const absl::Status status = CloseRemovedBucket(removed);
-    if (!status.ok()) job.report.AddFailure(bucket, "", "", status.message());
-  }
-}
-
-absl::Status ImportBuckets(const StoreJob& job, const Selection& selection) {
-  absl::StatusOr<Supplied> origins = ReadImportOrigin(job);
-  if (!origins.ok()) {
-    job.report.AddFailure("", "", "", origins.status().message());
-    return origins.status();
-  }
-  absl::Status first;
-  absl::Status status;
-  for (const auto& [bucket, prefixes] : selection) {
-    // After these errors the remaining buckets are only listed.
-    if (!IsUnreachable(status) && !job.cancel.cancelled()) {
-      status = ImportWithQuota(job, bucket, prefixes, *origins);
-    }
-    if (job.cancel.cancelled()) {
-      status = absl::CancelledError("interrupted; run it again to continue");
-    }
-    if (status.ok()) continue;
-    if (IsStorageFull(status)) {
-      job.report.AddFailure(
-          "", "", "",
-          absl::StrCat("the store's disks are full (", status.message(), "), so the rest of '",
-                       bucket, "' and all later buckets were not copied"));
-      first.Update(status);
-      break;
-    }
-    const bool is_known = IsUnconvertible(status) || absl::IsDataLoss(status);
-    job.report.AddFailure(bucket, "", "", status.message(),
-                          is_known ? Report::Failure::kUnconvertible : Report::Failure::kTemporary);
-    if (!is_known) first.Update(status);
-  }
-  return first;
-}
-
-namespace {
-
 // Null versions can be written only while versioning is not enabled, and others only while it is.
 // So there are up to three passes: in the state that the bucket has, enabled, and suspended.
 absl::StatusOr<PassOutcome> RunPasses(BucketJob& job, const std::vector<std::string>& prefixes) {
@@ -324,32 +266,6 @@ absl::Status ImportUnbucketed(BucketJob& job, const std::vector<std::string>& pr
   job.report.counts.extra += outcome.extra;
   return absl::OkStatus();
 }
-
-}  // namespace
-
-absl::Status ImportBucket(BucketJob job, const std::vector<std::string>& prefixes) {
-  if (job.bucket == kUnbucketed) return ImportUnbucketed(job, prefixes);
-  RETURN_IF_ERROR(PrepareBucket(job));
-  RETURN_IF_ERROR(ReadAclContext(job));
-  ++job.report.counts.buckets;
-  ASSIGN_OR_RETURN(const PassOutcome outcome, RunPasses(job, prefixes));
-  job.report.counts.extra += outcome.extra;
-  absl::string_view objection;
-  if (outcome.extra != 0) objection = "it would apply to objects that only the destination has";
-  if (!prefixes.front().empty()) objection = "it would apply to more than the imported prefix";
-  if (outcome.failed_keys != 0) objection = "it waits until the bucket's objects are copied";
-  CopyRemainingSettings(job, objection);
-  return job.cancel.cancelled() ? absl::CancelledError("interrupted") : absl::OkStatus();
-}
-
-absl::Status FinishCopiedBucket(BucketJob job, const std::vector<std::string>& prefixes) {
-  RETURN_IF_ERROR(PrepareBucket(job));
-  if (job.source_locks) return ImportBucket(job, prefixes);
-  CopyRemainingSettings(job, "");
-  return job.cancel.cancelled() ? absl::CancelledError("interrupted") : absl::OkStatus();
-}
-
-namespace {
 
 // The listing thread sleeps until half of them are taken, and not after each.
 constexpr size_t kQueuedKeysMax = 32;
@@ -519,6 +435,74 @@ absl::Status SubmitKeys(const BucketJob& job, const std::string& prefix, KeyWork
 }
 
 }  // namespace
+
+void CloseRemovedBuckets(const StoreJob& job, const Selection& all) {
+  // ImportBuckets reports a failure.
+  Supplied origins = ReadImportOrigin(job).value_or(Supplied());
+  for (const auto& [name, digests] : origins) {
+    if (!absl::StartsWith(name, kBucketOriginPrefix) || !digests.contains("policy")) continue;
+    const std::string bucket(absl::StripPrefix(name, kBucketOriginPrefix));
+    if (all.contains(bucket)) continue;
+    BucketJob removed = JobOfBucket(job, bucket, origins);
+    const absl::Status status = CloseRemovedBucket(removed);
+    if (!status.ok()) job.report.AddFailure(bucket, "", "", status.message());
+  }
+}
+
+absl::Status ImportBuckets(const StoreJob& job, const Selection& selection) {
+  absl::StatusOr<Supplied> origins = ReadImportOrigin(job);
+  if (!origins.ok()) {
+    job.report.AddFailure("", "", "", origins.status().message());
+    return origins.status();
+  }
+  absl::Status first;
+  absl::Status status;
+  for (const auto& [bucket, prefixes] : selection) {
+    // After these errors the remaining buckets are only listed.
+    if (!IsUnreachable(status) && !job.cancel.cancelled()) {
+      status = ImportWithQuota(job, bucket, prefixes, *origins);
+    }
+    if (job.cancel.cancelled()) {
+      status = absl::CancelledError("interrupted; run it again to continue");
+    }
+    if (status.ok()) continue;
+    if (IsStorageFull(status)) {
+      job.report.AddFailure(
+          "", "", "",
+          absl::StrCat("the store's disks are full (", status.message(), "), so the rest of '",
+                       bucket, "' and all later buckets were not copied"));
+      first.Update(status);
+      break;
+    }
+    const bool is_known = IsUnconvertible(status) || absl::IsDataLoss(status);
+    job.report.AddFailure(bucket, "", "", status.message(),
+                          is_known ? Report::Failure::kUnconvertible : Report::Failure::kTemporary);
+    if (!is_known) first.Update(status);
+  }
+  return first;
+}
+
+absl::Status ImportBucket(BucketJob job, const std::vector<std::string>& prefixes) {
+  if (job.bucket == kUnbucketed) return ImportUnbucketed(job, prefixes);
+  RETURN_IF_ERROR(PrepareBucket(job));
+  RETURN_IF_ERROR(ReadAclContext(job));
+  ++job.report.counts.buckets;
+  ASSIGN_OR_RETURN(const PassOutcome outcome, RunPasses(job, prefixes));
+  job.report.counts.extra += outcome.extra;
+  absl::string_view objection;
+  if (outcome.extra != 0) objection = "it would apply to objects that only the destination has";
+  if (!prefixes.front().empty()) objection = "it would apply to more than the imported prefix";
+  if (outcome.failed_keys != 0) objection = "it waits until the bucket's objects are copied";
+  CopyRemainingSettings(job, objection);
+  return job.cancel.cancelled() ? absl::CancelledError("interrupted") : absl::OkStatus();
+}
+
+absl::Status FinishCopiedBucket(BucketJob job, const std::vector<std::string>& prefixes) {
+  RETURN_IF_ERROR(PrepareBucket(job));
+  if (job.source_locks) return ImportBucket(job, prefixes);
+  CopyRemainingSettings(job, "");
+  return job.cancel.cancelled() ? absl::CancelledError("interrupted") : absl::OkStatus();
+}
 
 absl::StatusOr<PassOutcome> RunPass(const BucketJob& job, const std::vector<std::string>& prefixes,
                                     bool is_last) {

@@ -124,11 +124,7 @@ void PrepareCompletion(const CommandLine::Outcome& outcome, const std::string& p
 
 }  // namespace
 
-CliParse ParseCli(const std::vector<std::string>& arguments) {
-  return ParseCliWith(arguments, [](Verbs&) {});
-}
-
-CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verbs)(Verbs&)) {
+CliParse ParseCli(const std::vector<std::string>& arguments, void (*add_verbs)(Verbs&)) {
   CliParse parse;
   CliOptions& options = parse.options;
   CommandLine line("ballast", "Store and read objects, and administer a Ballast cluster.",
@@ -157,12 +153,11 @@ CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verb
                 "the cluster, then 10m)")
       .Footer(kExamples);
   Verbs verbs(line, options);
-  for (const auto add : {AddObjectVerbs, AddServerVerbs, AddHealthVerb, AddGroupVerbs,
-                         AddRebalanceVerbs, AddCheckVerbs, AddSettingsVerb, AddProtectionVerb,
-                         AddClassVerbs, AddSpaceVerb, AddPoolVerbs, AddKeyVerbs}) {
+  for (const auto add :
+       {AddObjectVerbs, AddServerVerbs, AddGroupVerbs, AddProtectionVerbs, AddClusterVerbs}) {
     add(verbs);
   }
-  add_verbs(verbs);
+  if (add_verbs != nullptr) add_verbs(verbs);
   const CommandLine::Outcome outcome = line.Parse(arguments);
   if (!outcome.proceed) {
     parse.exit_code = outcome.exit_code;

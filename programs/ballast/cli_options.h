@@ -128,11 +128,9 @@ struct CliParse {
   std::string text;
 };
 
-// `arguments` without the program's name. Misuse: exit code 2 and one line that says what is wrong.
-CliParse ParseCli(const std::vector<std::string>& arguments);
-
 class Verbs;
-// With further subcommands, which a layer above the client implements.
-CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verbs)(Verbs&));
+// `arguments` without the program's name. Misuse: exit code 2 and one line that says what is wrong.
+// `add_verbs` adds the subcommands that a layer above the client implements.
+CliParse ParseCli(const std::vector<std::string>& arguments, void (*add_verbs)(Verbs&) = nullptr);
 
 }  // namespace ballast::client

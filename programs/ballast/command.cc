@@ -28,6 +28,29 @@ absl::Status Command::CallInto(const admin::Message& request, admin::Message& re
   return absl::OkStatus();
 }
 
+absl::StatusOr<api::Bucket> Command::GetBucket(const std::string& name) {
+  return Call<api::Bucket>(RequestFor<api::GetBucketRequest>(name));
+}
+
+absl::Status Command::CallAndPrint(const admin::Message& request, const std::string& text) {
+  const auto response = admin::Method::Of(request).NewResponse();
+  RETURN_IF_ERROR(CallInto(request, *response));
+  return PrintEither(*this, *response, text);
+}
+
+std::function<absl::Status(const admin::Message&, admin::Message&)> Command::Caller() {
+  if (admin == nullptr) return nullptr;
+  return std::bind_front(&Command::CallInto, this);
+}
+
+void Command::Inform(absl::string_view text) const {
+  if (!options.quiet && !options.json) Note(text);
+}
+
+absl::Status IfInterrupted(const absl::Status& status, absl::string_view text) {
+  return absl::IsCancelled(status) ? absl::CancelledError(text) : status;
+}
+
 bool Command::notes_wanted() const { return !options.quiet && ::isatty(STDERR_FILENO) != 0; }
 
 absl::Status PrintBytes(absl::string_view bytes) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -20,10 +21,6 @@
 #include "google/protobuf/message.h"
 #include "programs/ballast/cli_options.h"
 #include "replication/transfer/remote_store.h"
-
-namespace ballast::s3::importer {
-struct StoreOptions;
-}  // namespace ballast::s3::importer
 
 namespace ballast::client {
 
@@ -59,6 +56,8 @@ struct Command {
   std::shared_ptr<ObjectPath> objects = nullptr;  // set with `client` or `endpoint`
 
   bool notes_wanted() const;
+  // A note, unless the output is quiet or JSON.
+  void Inform(absl::string_view text) const;
   CallControl control() const { return {&cancel, std::nullopt}; }
 
   // Calls a method with one response, and prints that response's warnings.
@@ -79,9 +78,26 @@ struct Command {
     });
   }
 
+  absl::StatusOr<api::Bucket> GetBucket(const std::string& name);
+  // Calls a method, and prints its response as PrintEither does.
+  absl::Status CallAndPrint(const admin::Message& request, const std::string& text = "");
+  // CallInto as a function. Null without `admin`.
+  std::function<absl::Status(const admin::Message&, admin::Message&)> Caller();
+
   absl::Status CallInto(const admin::Message& request, admin::Message& response);
   static void CheckResponseType(const admin::Message& request, const admin::Message& response);
 };
+
+// A request that has only its first field, which names its subject.
+template <typename Request>
+Request RequestFor(const std::string& subject) {
+  Request request;
+  request.GetReflection()->SetString(&request, Request::descriptor()->field(0), subject);
+  return request;
+}
+
+// Replaces the text of an interrupt.
+absl::Status IfInterrupted(const absl::Status& status, absl::string_view text);
 
 // To standard output, byte for byte.
 absl::Status PrintBytes(absl::string_view bytes);

@@ -36,20 +36,11 @@ void CancelOnSignals(ballast::client::Cancellation& cancel) {
 
 void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddBucketVerbs(verbs);
-  ballast::bucket_cli::AddDocumentVerbs(verbs);
   ballast::bucket_cli::AddSettingVerbs(verbs);
-  ballast::s3::AddSnapshotVerbs(verbs);
-  ballast::s3::AddRewindVerb(verbs);
   ballast::s3::AddUndoVerbs(verbs);
-  ballast::s3::AddClockVerb(verbs);
-  ballast::s3::AddConfirmCopyVerb(verbs);
   ballast::s3::AddIntegrationVerbs(verbs);
-  ballast::s3::AddWebhookVerbs(verbs);
   ballast::s3::AddDestinationVerbs(verbs);
   ballast::s3::AddReplicateVerbs(verbs);
-  ballast::s3::AddStandbyVerbs(verbs);
-  ballast::s3::AddRestoreCopyVerb(verbs);
-  ballast::s3::AddSwitchVerbs(verbs);
   ballast::s3::AddAccessVerbs(verbs);
   ballast::s3::AddLimitVerbs(verbs);
   ballast::s3::AddEncryptionVerbs(verbs);
@@ -57,15 +48,11 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddLinkVerbs(verbs);
   ballast::s3::AddTraceVerb(verbs);
   ballast::s3::AddUsageVerb(verbs);
-  ballast::client::AddDiskVerbs(verbs);
   ballast::client::AddHoldVerb(verbs);
   ballast::client::AddNodeVerbs(verbs);
-  ballast::client::AddMemberVerbs(verbs);
   ballast::client::AddSecurityVerbs(verbs);
-  ballast::client::AddSealingKeyVerbs(verbs);
   ballast::backup::AddBackupVerbs(verbs);
   ballast::apply::AddApplyVerb(verbs);
-  ballast::s3::AddOpenIdVerbs(verbs);
   ballast::s3::AddLdapVerbs(verbs);
 
   verbs.Section("everyday use",
@@ -93,7 +80,7 @@ int main(int argc, char** argv) {
   ballast::ResetInheritedState();
   ::signal(SIGPIPE, SIG_IGN);  // a closed pipe is a failed write
   const ballast::client::CliParse parse =
-      ballast::client::ParseCliWith(std::vector<std::string>(argv + 1, argv + argc), AddOuterVerbs);
+      ballast::client::ParseCli(std::vector<std::string>(argv + 1, argv + argc), AddOuterVerbs);
   if (!parse.proceed) {
     ballast::WriteAll(parse.exit_code == 0 ? STDOUT_FILENO : STDERR_FILENO, parse.text);
     return parse.exit_code;

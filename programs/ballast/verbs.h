@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -16,6 +18,8 @@
 
 namespace ballast::client {
 
+using Given = std::set<std::string>;
+
 // What `ballast` can do. All about a verb stands in one place, its ..._verbs.cc: help, flags and an
 // example, what is checked of them, the code that runs, and what it prints as text and as JSON.
 //
@@ -25,7 +29,7 @@ namespace ballast::client {
 class Verbs {
  public:
   // Of flags that can be read and are wrong all the same. `given`: as CommandLine::Outcome's.
-  using Check = std::function<absl::Status(const std::set<std::string>& given)>;
+  using Check = std::function<absl::Status(const Given& given)>;
   struct Code {
     VerbCode run;
     Check check;
@@ -40,6 +44,24 @@ class Verbs {
     code_[name] = {std::move(run), std::move(check)};
     return line_.Verb(name, help);
   }
+  // The same with `run(command, *flags)`, and `check(*flags)` or `check(*flags, given)`.
+  template <typename Flags, typename Run, typename CheckOfFlags = Check>
+  FlagSet& Add(const std::string& name, const std::string& help,
+               const std::shared_ptr<Flags>& flags, Run run, CheckOfFlags check = {}) {
+    const auto bound = [flags, run](Command& command) { return run(command, *flags); };
+    if constexpr (std::convertible_to<CheckOfFlags, Check>) {
+      return Add(name, help, bound, std::move(check));
+    } else if constexpr (std::invocable<CheckOfFlags, Flags&>) {
+      return Add(name, help, bound, [flags, check](const Given&) { return check(*flags); });
+    } else {
+      return Add(name, help, bound,
+                 [flags, check](const Given& given) { return check(*flags, given); });
+    }
+  }
+  // A verb without arguments, whose name is its example.
+  void AddPlain(const std::string& name, const std::string& help, VerbCode run) {
+    Add(name, help, std::move(run)).Footer("Example: ballast " + name);
+  }
   const Code& Find(const std::string& name) const { return code_.at(name); }
   void Section(const std::string& heading, std::vector<std::string> names) {
     line_.Section(heading, std::move(names));
@@ -52,24 +74,18 @@ class Verbs {
   std::map<std::string, Code> code_;
 };
 
+// Each adds the subcommands of its file.
 void AddObjectVerbs(Verbs& verbs);
 void AddServerVerbs(Verbs& verbs);
-void AddHealthVerb(Verbs& verbs);
 void AddGroupVerbs(Verbs& verbs);
-void AddRebalanceVerbs(Verbs& verbs);
-void AddCheckVerbs(Verbs& verbs);
-void AddSettingsVerb(Verbs& verbs);
-void AddProtectionVerb(Verbs& verbs);
-void AddClassVerbs(Verbs& verbs);
+void AddProtectionVerbs(Verbs& verbs);
+void AddClusterVerbs(Verbs& verbs);
 // Adds the table of classes to a text report, if the store defines any.
 absl::Status PrintDefinedClasses(Command& command);
 void AddBucketClassVerb(Verbs& verbs);
-void AddSpaceVerb(Verbs& verbs);
-void AddPoolVerbs(Verbs& verbs);
-void AddKeyVerbs(Verbs& verbs);
 // `key create`, or `ldap create-key` with the same flags.
 void AddCreateKeyVerb(Verbs& verbs, bool for_ldap);
-// disk list, drain, undrain and remove, below the heading that AddDiskVerbs adds.
+// disk list, drain, undrain and remove, below the heading that AddNodeVerbs adds.
 void AddDiskStateVerbs(Verbs& verbs);
 
 // --- for checks --------------------------------------------------------------------------------

@@ -457,13 +457,7 @@ absl::StatusOr<std::string> ReadVersion(const Version& version, uint64_t bytes_m
   if (size > bytes_max) {
     return absl::ResourceExhaustedError(absl::StrCat("it is larger than ", FormatBytes(bytes_max)));
   }
-  VersionReader reader(version, 0, size);
-  std::string bytes;
-  while (bytes.size() < size) {
-    ASSIGN_OR_RETURN(const absl::string_view piece, reader.Read());
-    absl::StrAppend(&bytes, piece);
-  }
-  return bytes;
+  return ReadStream(ReadStored(version, 0, size), size);
 }
 
 namespace {

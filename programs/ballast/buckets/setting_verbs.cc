@@ -44,28 +44,90 @@
 #include "replication/transfer/store.h"
 
 namespace ballast::bucket_cli {
+namespace {
 
 // One bucket of a command. With an endpoint it sends S3 requests, so any key works that has the
 // right. Otherwise the admin service runs the same handlers. `command` outlives it.
 class BucketClient {
  public:
   // Requires: `name` is a valid bucket name; a path would address an object.
-  BucketClient(client::Command& command, std::string name);
+  BucketClient(client::Command& command, std::string name)
+      : command_(command),
+        name_(std::move(name)),
+        endpoint_(command.endpoint != nullptr
+                      ? apply::MakeEndpointBuckets(command, /*keeps_scope=*/true)
+                      : nullptr) {}
 
   client::Command& command() const { return command_; }
   const std::string& name() const { return name_; }
 
   // Empty if the bucket has no such document. NOT_FOUND if there is no such bucket.
-  absl::StatusOr<std::string> Read(const std::string& subresource);
+  absl::StatusOr<std::string> Read(const std::string& subresource) {
+    if (endpoint_ != nullptr) {
+      absl::StatusOr<std::string> document = endpoint_->Send("GET", name_, subresource, "");
+      // A 404 without a code is a proxy's.
+      const std::string code = s3::importer::ErrorCodeOf(document.status());
+      if (absl::IsNotFound(document.status()) && !code.empty() && code != s3::kNoSuchBucket.name) {
+        return "";
+      }
+      return document;
+    }
+    api::GetBucketSettingRequest request;
+    request.set_bucket(name_);
+    request.set_setting(subresource);
+    ASSIGN_OR_RETURN(const auto setting, command_.Call<api::BucketSetting>(request));
+    return setting.document();
+  }
+
   // An empty document removes the setting.
-  absl::Status Write(const std::string& subresource, const std::string& document);
-  absl::Status Remove(bool force);
+  absl::Status Write(const std::string& subresource, const std::string& document) {
+    if (endpoint_ != nullptr) return endpoint_->Write(name_, subresource, document);
+    api::SetBucketSettingRequest request;
+    request.set_bucket(name_);
+    request.set_setting(subresource);
+    if (document.empty()) {
+      request.set_remove(true);
+    } else {
+      request.set_document(document);
+    }
+    RETURN_IF_ERROR(command_.Call<api::BucketSetting>(request).status());
+    if (subresource == "policy" && !document.empty()) {
+      // Its warnings tell of a policy that is only for anonymous requests.
+      api::GetPolicyRequest policy;
+      policy.set_bucket(name_);
+      command_.Call<api::GetPolicyResponse>(policy).IgnoreError();
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Remove(bool force) {
+    if (endpoint_ != nullptr && !force) return endpoint_->Send("DELETE", name_, "", "").status();
+    api::RemoveBucketRequest request;
+    request.set_bucket(name_);
+    request.set_force(force);
+    return command_.Call<api::RemoveBucketResponse>(request).status();
+  }
 
   // Prints "BUCKET: SETTING SUMMARY", or JSON.
-  absl::Status Print(absl::string_view setting, const std::string& summary) const;
+  absl::Status Print(absl::string_view setting, const std::string& summary) const {
+    return PrintEither(command_,
+                       admin::JsonText({{"bucket", name_}, {std::string(setting), summary}}),
+                       absl::StrCat(name_, ": ", setting, " ", PrintableText(summary), "\n"));
+  }
+
   // Each prints the summary of the document afterwards.
-  absl::Status Show(const std::string& subresource);
-  absl::Status Replace(const std::string& subresource, const std::string& document);
+  absl::Status Show(const std::string& subresource) {
+    ASSIGN_OR_RETURN(const Setting setting, FindSetting(subresource));
+    ASSIGN_OR_RETURN(const std::string document, Read(subresource));
+    return Print(setting.name, Summarize(setting, document));
+  }
+
+  absl::Status Replace(const std::string& subresource, const std::string& document) {
+    ASSIGN_OR_RETURN(const Setting setting, FindSetting(subresource));
+    RETURN_IF_ERROR(Write(subresource, document));
+    // The caller may lack the right to read it back.
+    return Print(setting.name, Summarize(setting, Read(subresource).value_or(document)));
+  }
 
  private:
   client::Command& command_;
@@ -73,81 +135,7 @@ class BucketClient {
   const std::unique_ptr<apply::BucketApi> endpoint_;  // null without one
 };
 
-BucketClient::BucketClient(client::Command& command, std::string name)
-    : command_(command),
-      name_(std::move(name)),
-      endpoint_(command.endpoint != nullptr ? apply::MakeEndpointBucketEditor(command) : nullptr) {}
-
-absl::StatusOr<std::string> BucketClient::Read(const std::string& subresource) {
-  if (endpoint_ != nullptr) {
-    absl::StatusOr<std::string> document = endpoint_->Send("GET", name_, subresource, "");
-    // A 404 without a code is a proxy's.
-    const std::string code = s3::importer::ErrorCodeOf(document.status());
-    if (absl::IsNotFound(document.status()) && !code.empty() && code != s3::kNoSuchBucket.name) {
-      return "";
-    }
-    return document;
-  }
-  api::GetBucketSettingRequest request;
-  request.set_bucket(name_);
-  request.set_setting(subresource);
-  ASSIGN_OR_RETURN(const auto setting, command_.Call<api::BucketSetting>(request));
-  return setting.document();
-}
-
-absl::Status BucketClient::Write(const std::string& subresource, const std::string& document) {
-  if (endpoint_ != nullptr) {
-    return endpoint_->Send(document.empty() ? "DELETE" : "PUT", name_, subresource, document)
-        .status();
-  }
-  api::SetBucketSettingRequest request;
-  request.set_bucket(name_);
-  request.set_setting(subresource);
-  if (document.empty()) {
-    request.set_remove(true);
-  } else {
-    request.set_document(document);
-  }
-  RETURN_IF_ERROR(command_.Call<api::BucketSetting>(request).status());
-  if (subresource == "policy" && !document.empty()) {
-    // Its warnings tell of a policy that is only for anonymous requests.
-    api::GetPolicyRequest policy;
-    policy.set_bucket(name_);
-    command_.Call<api::GetPolicyResponse>(policy).IgnoreError();
-  }
-  return absl::OkStatus();
-}
-
-absl::Status BucketClient::Remove(bool force) {
-  if (endpoint_ != nullptr && !force) return endpoint_->Send("DELETE", name_, "", "").status();
-  api::RemoveBucketRequest request;
-  request.set_bucket(name_);
-  request.set_force(force);
-  return command_.Call<api::RemoveBucketResponse>(request).status();
-}
-
-absl::Status BucketClient::Print(absl::string_view setting, const std::string& summary) const {
-  return client::PrintEither(command_,
-                             admin::JsonText({{"bucket", name_}, {std::string(setting), summary}}),
-                             absl::StrCat(name_, ": ", setting, " ", PrintableText(summary), "\n"));
-}
-
-absl::Status BucketClient::Show(const std::string& subresource) {
-  ASSIGN_OR_RETURN(const Setting setting, FindSetting(subresource));
-  ASSIGN_OR_RETURN(const std::string document, Read(subresource));
-  return Print(setting.name, Summarize(setting, document));
-}
-
-absl::Status BucketClient::Replace(const std::string& subresource, const std::string& document) {
-  ASSIGN_OR_RETURN(const Setting setting, FindSetting(subresource));
-  RETURN_IF_ERROR(Write(subresource, document));
-  // The caller may lack the right to read it back.
-  return Print(setting.name, Summarize(setting, Read(subresource).value_or(document)));
-}
-
-namespace {
-
-using Given = std::set<std::string>;
+using client::Given;
 
 struct SettingFlags {
   std::string mode;   // empty: show the setting
@@ -172,7 +160,7 @@ FlagSet& AddVerb(client::Verbs& verbs, const std::string& name, const std::strin
     BucketClient target(command, *bucket);
     return run(target);
   };
-  const auto check_all = [bucket, check](const std::set<std::string>& given) -> absl::Status {
+  const auto check_all = [bucket, check](const Given& given) -> absl::Status {
     RETURN_IF_ERROR(s3::CheckBucketName(*bucket));
     return check != nullptr ? check(given) : absl::OkStatus();
   };
@@ -362,8 +350,7 @@ absl::Status CheckOwner(SettingFlags& flags, const Given& given) {
 absl::Status RunOwner(BucketClient& bucket, const SettingFlags& flags) {
   if (flags.value.empty()) {
     ASSIGN_OR_RETURN(const std::string acl, bucket.Read("acl"));
-    pugi::xml_document document;
-    return bucket.Print("owner", s3::TextOf(apply::LoadXml(document, acl).child("Owner"), "ID"));
+    return bucket.Print("owner", apply::OwnerOfAcl(acl));
   }
   api::AssignBucketRequest request;
   request.set_bucket(bucket.name());
@@ -372,9 +359,163 @@ absl::Status RunOwner(BucketClient& bucket, const SettingFlags& flags) {
   return bucket.Print("owner", assigned.owner());
 }
 
+struct DocumentFlags {
+  std::string name;
+  std::string file;
+  Setting setting = {};
+  bool force = false;
+};
+
+// Collects what the caller may read of a bucket.
+class Overview {
+ public:
+  explicit Overview(BucketClient& bucket) : bucket_(bucket) {}
+
+  absl::Status Print() {
+    Add("bucket", bucket_.name());
+    RETURN_IF_ERROR(AddUsage());
+    for (const Setting& setting : Settings()) RETURN_IF_ERROR(AddDocument(setting));
+    if (documents_.empty() && !json_.contains("usage")) return denial_;
+    if (documents_.contains("acl")) AddAccess();
+    json_["documents"] = documents_;
+    return PrintEither(bucket_.command(), admin::JsonText(json_), table_.ToString());
+  }
+
+ private:
+  void Add(const char* name, const std::string& summary) {
+    json_[name] = summary;
+    table_.Row({name, PrintableText(summary)});
+  }
+
+  absl::Status AddFailure(const char* name, const absl::Status& status) {
+    if (!absl::IsPermissionDenied(status)) return status;
+    json_["denied"].push_back(name);
+    table_.Row({name, "(access denied)"});
+    return absl::OkStatus();
+  }
+
+  absl::Status AddUsage() {
+    const auto usage = bucket_.command().GetBucket(bucket_.name());
+    if (!usage.ok()) return AddFailure("usage", usage.status());
+    json_["usage"] = admin::ToJson(*usage);
+    if (usage->has_fork()) Add("fork of", s3::ForkText(usage->fork()));
+    if (!usage->forks().empty()) Add("forks", absl::StrJoin(usage->forks(), " "));
+    table_.Row({usage->has_fork() ? "own objects" : "objects", absl::StrCat(usage->objects())});
+    table_.Row({"used", FormatBytes(usage->used_bytes())});
+    Add("quota", s3::QuotaText(*usage));
+    Add("limit", admin::LimitsText(usage->limits()));
+    Add("undo", s3::UndoText(*usage));
+    Add("compression", usage->has_compression() ? usage->compression() : "follows the store");
+    if (usage->has_storage_class()) Add("storage class", usage->storage_class());
+    return absl::OkStatus();
+  }
+
+  absl::Status AddDocument(const Setting& setting) {
+    const absl::StatusOr<std::string> document = bucket_.Read(setting.subresource);
+    denial_.Update(document.status());
+    if (!document.ok()) return AddFailure(setting.name, document.status());
+    documents_[setting.name] = *document;
+    Add(setting.name, Summarize(setting, *document));
+    return absl::OkStatus();
+  }
+
+  void AddAccess() {
+    Add("owner", apply::OwnerOfAcl(documents_["acl"]));
+    if (!documents_.contains("policy")) return;
+    const auto block = documents_.find("public-access-block");
+    Add("public", SummarizePublic(bucket_.name(), documents_["policy"], documents_["acl"],
+                                  block == documents_.end() ? "" : block->second));
+  }
+
+  BucketClient& bucket_;
+  client::Table table_{{client::Table::Align::kLeft, client::Table::Align::kLeft}};
+  admin::Json json_;
+  std::map<std::string, std::string> documents_;
+  absl::Status denial_;  // the first
+};
+
+absl::Status RunRemove(BucketClient& bucket, bool force) {
+  RETURN_IF_ERROR(bucket.Remove(force));
+  return PrintEither(bucket.command(), admin::JsonText({{"bucket", bucket.name()}}),
+                     absl::StrCat("bucket ", bucket.name(), " is removed\n"));
+}
+
+absl::Status RunGet(BucketClient& bucket, const Setting& setting) {
+  ASSIGN_OR_RETURN(const std::string document, bucket.Read(setting.subresource));
+  if (document.empty()) {
+    return absl::NotFoundError(absl::StrCat("the bucket has no setting '", setting.name, "'"));
+  }
+  std::ostringstream text;
+  if (pugi::xml_document xml; setting.root != nullptr && apply::LoadXml(xml, document)) {
+    xml.save(text, "  ", pugi::format_indent | pugi::format_no_declaration);
+  } else {
+    text << absl::StripTrailingAsciiWhitespace(document) << "\n";
+  }
+  // A file must get the exact text, so that `bucket set` can read it back.
+  if (!bucket.command().options.json && ::isatty(STDOUT_FILENO) == 0) {
+    return client::PrintBytes(
+        setting.root == nullptr ? text.str() : absl::StrReplaceAll(text.str(), {{"\r", "&#13;"}}));
+  }
+  return PrintEither(
+      bucket.command(),
+      admin::JsonText(
+          {{"bucket", bucket.name()}, {"setting", setting.name}, {"document", document}}),
+      text.str());
+}
+
+absl::Status RunSet(BucketClient& bucket, const DocumentFlags& flags) {
+  ASSIGN_OR_RETURN(const std::string text, client::ReadPolicyFile(flags.file));
+  const absl::StatusOr<std::string> document = DocumentOfFile(flags.setting, text);
+  if (!document.ok()) return client::Annotate(document.status(), flags.file + ": ");
+  return client::InFile(bucket.Replace(flags.setting.subresource, *document), flags.file, text);
+}
+
+absl::Status RunUnset(BucketClient& bucket, const Setting& setting) {
+  if (setting.removal != nullptr) return bucket.Replace(setting.subresource, setting.removal);
+  return absl::FailedPreconditionError(
+      absl::StrCat("the setting '", setting.name, "' can be changed, but not removed"));
+}
+
+void AddDocumentVerbs(client::Verbs& verbs) {
+  const auto flags = std::make_shared<DocumentFlags>();
+  const auto check = [flags](const Given&) -> absl::Status {
+    ASSIGN_OR_RETURN(flags->setting, FindSetting(flags->name));
+    return absl::OkStatus();
+  };
+  const std::string names = "One of " + SettingNames();
+  AddVerb(verbs, "show", "Show a bucket's size and all its settings", [](BucketClient& bucket) {
+    return Overview(bucket).Print();
+  }).Footer("Example: ballast bucket show photos");
+  AddVerb(verbs, "remove", "Remove an empty bucket, or a fork",
+          [flags](BucketClient& bucket) { return RunRemove(bucket, flags->force); })
+      .Bool("--force", &flags->force, "Remove a fork with all its objects")
+      .Environment("")
+      .Footer(
+          "It must have no objects, old versions, snapshots or forks. Open uploads are aborted.\n"
+          "Example: ballast bucket remove photos");
+  AddVerb(
+      verbs, "get", "Print the S3 document of a setting",
+      [flags](BucketClient& bucket) { return RunGet(bucket, flags->setting); }, check)
+      .Positional("SETTING", &flags->name, names)
+      .Footer("Example: ballast bucket get photos cors");
+  AddVerb(
+      verbs, "set", "Replace a setting, such as cors, website or policy, from a file",
+      [flags](BucketClient& bucket) { return RunSet(bucket, *flags); }, check)
+      .Positional("SETTING", &flags->name, names)
+      .Positional("FILE", &flags->file,
+                  "JSON as for 'aws s3api', or S3's XML; - for standard input")
+      .Footer("Example: ballast bucket set photos cors cors.json");
+  AddVerb(
+      verbs, "unset", "Remove a setting",
+      [flags](BucketClient& bucket) { return RunUnset(bucket, flags->setting); }, check)
+      .Positional("SETTING", &flags->name, "As for 'bucket set', except versioning, lock and acl")
+      .Footer("Example: ballast bucket unset photos cors");
+}
+
 }  // namespace
 
 void AddSettingVerbs(client::Verbs& verbs) {
+  AddDocumentVerbs(verbs);
   const auto flags = std::make_shared<SettingFlags>();
   const auto add = [&](const char* name, const char* help, auto* run, auto* check) -> FlagSet& {
     return AddVerb(
@@ -426,166 +567,6 @@ void AddSettingVerbs(client::Verbs& verbs) {
   add("owner", "Show or set the user who owns a bucket", RunOwner, CheckOwner)
       .Positional("USER", &flags->value, "'ballast' is the store's own account", false)
       .Footer("Example: ballast bucket owner photos alice");
-}
-
-namespace {
-
-struct DocumentFlags {
-  std::string name;
-  std::string file;
-  Setting setting = {};
-  bool force = false;
-};
-
-// Collects what the caller may read of a bucket.
-class Overview {
- public:
-  explicit Overview(BucketClient& bucket) : bucket_(bucket) {}
-
-  absl::Status Print() {
-    Add("bucket", bucket_.name());
-    RETURN_IF_ERROR(AddUsage());
-    for (const Setting& setting : Settings()) RETURN_IF_ERROR(AddDocument(setting));
-    if (documents_.empty() && !json_.contains("usage")) return denial_;
-    if (documents_.contains("acl")) AddAccess();
-    json_["documents"] = documents_;
-    return client::PrintEither(bucket_.command(), admin::JsonText(json_), table_.ToString());
-  }
-
- private:
-  void Add(const char* name, const std::string& summary) {
-    json_[name] = summary;
-    table_.Row({name, PrintableText(summary)});
-  }
-
-  absl::Status AddFailure(const char* name, const absl::Status& status) {
-    if (!absl::IsPermissionDenied(status)) return status;
-    json_["denied"].push_back(name);
-    table_.Row({name, "(access denied)"});
-    return absl::OkStatus();
-  }
-
-  absl::Status AddUsage() {
-    api::GetBucketRequest request;
-    request.set_bucket(bucket_.name());
-    const auto usage = bucket_.command().Call<api::Bucket>(request);
-    if (!usage.ok()) return AddFailure("usage", usage.status());
-    json_["usage"] = admin::ToJson(*usage);
-    if (usage->has_fork()) Add("fork of", s3::ForkText(usage->fork()));
-    if (!usage->forks().empty()) Add("forks", absl::StrJoin(usage->forks(), " "));
-    table_.Row({usage->has_fork() ? "own objects" : "objects", absl::StrCat(usage->objects())});
-    table_.Row({"used", FormatBytes(usage->used_bytes())});
-    Add("quota", s3::QuotaText(*usage));
-    Add("limit", admin::LimitsText(usage->limits()));
-    Add("undo", s3::UndoText(*usage));
-    Add("compression", usage->has_compression() ? usage->compression() : "follows the store");
-    if (usage->has_storage_class()) Add("storage class", usage->storage_class());
-    return absl::OkStatus();
-  }
-
-  absl::Status AddDocument(const Setting& setting) {
-    const absl::StatusOr<std::string> document = bucket_.Read(setting.subresource);
-    denial_.Update(document.status());
-    if (!document.ok()) return AddFailure(setting.name, document.status());
-    documents_[setting.name] = *document;
-    Add(setting.name, Summarize(setting, *document));
-    return absl::OkStatus();
-  }
-
-  void AddAccess() {
-    pugi::xml_document acl;
-    Add("owner", s3::TextOf(apply::LoadXml(acl, documents_["acl"]).child("Owner"), "ID"));
-    if (!documents_.contains("policy")) return;
-    const auto block = documents_.find("public-access-block");
-    Add("public", SummarizePublic(bucket_.name(), documents_["policy"], documents_["acl"],
-                                  block == documents_.end() ? "" : block->second));
-  }
-
-  BucketClient& bucket_;
-  client::Table table_{{client::Table::Align::kLeft, client::Table::Align::kLeft}};
-  admin::Json json_;
-  std::map<std::string, std::string> documents_;
-  absl::Status denial_;  // the first
-};
-
-absl::Status RunRemove(BucketClient& bucket, bool force) {
-  RETURN_IF_ERROR(bucket.Remove(force));
-  return client::PrintEither(bucket.command(), admin::JsonText({{"bucket", bucket.name()}}),
-                             absl::StrCat("bucket ", bucket.name(), " is removed\n"));
-}
-
-absl::Status RunGet(BucketClient& bucket, const Setting& setting) {
-  ASSIGN_OR_RETURN(const std::string document, bucket.Read(setting.subresource));
-  if (document.empty()) {
-    return absl::NotFoundError(absl::StrCat("the bucket has no setting '", setting.name, "'"));
-  }
-  std::ostringstream text;
-  if (pugi::xml_document xml; setting.root != nullptr && apply::LoadXml(xml, document)) {
-    xml.save(text, "  ", pugi::format_indent | pugi::format_no_declaration);
-  } else {
-    text << absl::StripTrailingAsciiWhitespace(document) << "\n";
-  }
-  // A file must get the exact text, so that `bucket set` can read it back.
-  if (!bucket.command().options.json && ::isatty(STDOUT_FILENO) == 0) {
-    return client::PrintBytes(
-        setting.root == nullptr ? text.str() : absl::StrReplaceAll(text.str(), {{"\r", "&#13;"}}));
-  }
-  return client::PrintEither(
-      bucket.command(),
-      admin::JsonText(
-          {{"bucket", bucket.name()}, {"setting", setting.name}, {"document", document}}),
-      text.str());
-}
-
-absl::Status RunSet(BucketClient& bucket, const DocumentFlags& flags) {
-  ASSIGN_OR_RETURN(const std::string text, client::ReadPolicyFile(flags.file));
-  const absl::StatusOr<std::string> document = DocumentOfFile(flags.setting, text);
-  if (!document.ok()) return client::Annotate(document.status(), flags.file + ": ");
-  return client::InFile(bucket.Replace(flags.setting.subresource, *document), flags.file, text);
-}
-
-absl::Status RunUnset(BucketClient& bucket, const Setting& setting) {
-  if (setting.removal != nullptr) return bucket.Replace(setting.subresource, setting.removal);
-  return absl::FailedPreconditionError(
-      absl::StrCat("the setting '", setting.name, "' can be changed, but not removed"));
-}
-
-}  // namespace
-
-void AddDocumentVerbs(client::Verbs& verbs) {
-  const auto flags = std::make_shared<DocumentFlags>();
-  const auto check = [flags](const std::set<std::string>&) -> absl::Status {
-    ASSIGN_OR_RETURN(flags->setting, FindSetting(flags->name));
-    return absl::OkStatus();
-  };
-  const std::string names = "One of " + SettingNames();
-  AddVerb(verbs, "show", "Show a bucket's size and all its settings", [](BucketClient& bucket) {
-    return Overview(bucket).Print();
-  }).Footer("Example: ballast bucket show photos");
-  AddVerb(verbs, "remove", "Remove an empty bucket, or a fork",
-          [flags](BucketClient& bucket) { return RunRemove(bucket, flags->force); })
-      .Bool("--force", &flags->force, "Remove a fork with all its objects")
-      .Environment("")
-      .Footer(
-          "It must have no objects, old versions, snapshots or forks. Open uploads are aborted.\n"
-          "Example: ballast bucket remove photos");
-  AddVerb(
-      verbs, "get", "Print the S3 document of a setting",
-      [flags](BucketClient& bucket) { return RunGet(bucket, flags->setting); }, check)
-      .Positional("SETTING", &flags->name, names)
-      .Footer("Example: ballast bucket get photos cors");
-  AddVerb(
-      verbs, "set", "Replace a setting, such as cors, website or policy, from a file",
-      [flags](BucketClient& bucket) { return RunSet(bucket, *flags); }, check)
-      .Positional("SETTING", &flags->name, names)
-      .Positional("FILE", &flags->file,
-                  "JSON as for 'aws s3api', or S3's XML; - for standard input")
-      .Footer("Example: ballast bucket set photos cors cors.json");
-  AddVerb(
-      verbs, "unset", "Remove a setting",
-      [flags](BucketClient& bucket) { return RunUnset(bucket, flags->setting); }, check)
-      .Positional("SETTING", &flags->name, "As for 'bucket set', except versioning, lock and acl")
-      .Footer("Example: ballast bucket unset photos cors");
 }
 
 }  // namespace ballast::bucket_cli

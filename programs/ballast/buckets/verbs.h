@@ -7,9 +7,6 @@
 
 namespace ballast::bucket_cli {
 
-// show, remove, get, set and unset.
-void AddDocumentVerbs(client::Verbs& verbs);
-// versioning, lock, retention, encryption, expiry, public, tags and owner.
 void AddSettingVerbs(client::Verbs& verbs);
 
 }  // namespace ballast::bucket_cli

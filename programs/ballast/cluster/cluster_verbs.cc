@@ -38,10 +38,9 @@
 #include "protos/shardctl_service.pb.h"
 
 namespace ballast::client {
+namespace {
 
 // health, settings.
-
-namespace {
 
 // A health check is asked often and by programs with deadlines of their own.
 constexpr absl::Duration kHealthTimeout = absl::Seconds(5);
@@ -168,16 +167,12 @@ absl::Status CheckSettings(const std::string& action, const std::vector<FlagText
   return absl::OkStatus();
 }
 
-}  // namespace
-
 void AddHealthVerb(Verbs& verbs) {
   CliOptions& options = verbs.options;
   verbs
       .Add("health", "Check the health of one server of any kind (one attempt, 5s timeout)",
            RunHealth,
-           [&options](const std::set<std::string>&) {
-             return CheckAddress("HOST:PORT", options.address);
-           })
+           [&options](const Given&) { return CheckAddress("HOST:PORT", options.address); })
       .Positional("HOST:PORT", &options.address, "Server address")
       .Footer(
           "Exit status: 0 if the server is serving, 1 if not. Intended for container health "
@@ -191,7 +186,7 @@ void AddSettingsVerb(Verbs& verbs) {
   FlagSet& flags =
       verbs
           .Add("settings", "Show or change the cluster settings", RunSettings,
-               [&options, action, texts](const std::set<std::string>&) {
+               [&options, action, texts](const Given&) {
                  return CheckSettings(*action, *texts, &options);
                })
           .Positional("ACTION", action.get(), "show or set (optional)", false)
@@ -208,8 +203,6 @@ void AddSettingsVerb(Verbs& verbs) {
 }
 
 // fsck, explain.
-
-namespace {
 
 std::string FsckProgressText(uint64_t looked_at, uint64_t total, uint64_t bytes_read) {
   constexpr uint64_t kWidth = 30;
@@ -280,8 +273,6 @@ absl::Status RunExplain(Command& command) {
   return PrintEither(command, explanation, ExplanationText(explanation, NamesOf(registry)));
 }
 
-}  // namespace
-
 void AddCheckVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
   verbs.Add("fsck", "Check all chunks for problems", RunFsck)
@@ -295,7 +286,7 @@ void AddCheckVerbs(Verbs& verbs) {
   const auto shard = std::make_shared<FlagText>();
   verbs
       .Add("explain", "Explain the state of an object, chunk, chunk server or shard", RunExplain,
-           [&options, shard](const std::set<std::string>&) -> absl::Status {
+           [&options, shard](const Given&) -> absl::Status {
              if (shard->has_value() != options.key.empty()) {
                return Misuse("explain takes either WHAT or --shard");
              }
@@ -312,8 +303,6 @@ void AddCheckVerbs(Verbs& verbs) {
 }
 
 // The verbs about access keys of the S3 endpoint.
-
-namespace {
 
 absl::Status RunKeyCreate(Command& command, const AccessKey& wanted, const FlagText& policy_file,
                           bool for_ldap) {
@@ -385,7 +374,7 @@ void AddCreateKeyVerb(Verbs& verbs, bool for_ldap) {
           [wanted, policy, for_ldap](Command& command) {
             return RunKeyCreate(command, *wanted, *policy, for_ldap);
           },
-          [wanted, expires, for_ldap](const std::set<std::string>& given) -> absl::Status {
+          [wanted, expires, for_ldap](const Given& given) -> absl::Status {
             if (for_ldap && !given.contains("--user")) return Misuse("--user is required");
             // An unset shell variable must not create a key with all rights.
             if (given.contains("--user") && wanted->user.empty()) {
@@ -396,58 +385,53 @@ void AddCreateKeyVerb(Verbs& verbs, bool for_ldap) {
                              admin::ParseKeyExpiry(**expires, RealClock().WallNow()));
             return absl::OkStatus();
           })
+      .NoEnvironment()
       .String("--user", &wanted->user,
               for_ldap ? "The directory user's DN or login name"
                        : "The user whose rights the key has (default: the store's own account)")
-      .Environment("")
       .String("--expires", expires.get(),
               "A duration such as 12h or 90d, a date, or an RFC 3339 time (default: never)")
-      .Environment("")
       .Bool("--read-only", &wanted->read_only, "Allow only read access")
-      .Environment("")
       .Texts("--bucket", &wanted->buckets,
              "Restrict the key to this bucket; may be repeated (default: all buckets, including "
              "new ones)")
-      .Environment("")
       .String("--policy", policy.get(),
               "File with a policy that narrows the key; - for standard input")
-      .Environment("")
       .String("--name", &wanted->name, "A name for people")
-      .Environment("")
       .String("--description", &wanted->description, "What the key is for")
-      .Environment("")
       .String("--id", &wanted->id, "3 to 128 letters, digits and -_.@+ (default: generated)")
-      .Environment("")
       .Secret("--secret", &wanted->secret,
               "8 to 128 printable characters without spaces; never printed (default: generated)")
+      .Environment("BALLAST_SECRET")
       .Footer(for_ldap ? "Example: ballast ldap create-key --user alice --expires 90d"
                        : "Example: ballast key create --read-only --bucket films");
 }
 
-void AddKeyVerbs(Verbs& verbs) {
+void AddClusterVerbs(Verbs& verbs) {
+  AddHealthVerb(verbs);
+  AddCheckVerbs(verbs);
+  AddSettingsVerb(verbs);
   verbs.Add("key", "Create, list, change and remove S3 access keys");
   AddCreateKeyVerb(verbs, /*for_ldap=*/false);
   const auto removal = std::make_shared<RemovalFlags>();
   verbs
-      .Add(
-          "key remove",
-          "Remove an access key, and disable those that it created; takes effect within a second",
-          [removal](Command& command) { return RunKeyRemove(command, *removal); },
-          [removal](const std::set<std::string>&) {
-            return removal->keep_created && removal->disable_created
-                       ? Misuse("--keep-created excludes --disable-created")
-                       : absl::OkStatus();
-          })
+      .Add("key remove",
+           "Remove an access key, and disable those that it created; takes effect within a second",
+           removal, RunKeyRemove,
+           [removal](const Given&) {
+             return removal->keep_created && removal->disable_created
+                        ? Misuse("--keep-created excludes --disable-created")
+                        : absl::OkStatus();
+           })
       .Positional("ID", &removal->id, "Access key id, as shown by 'key list'")
       .NoEnvironment()
       .Bool("--keep-created", &removal->keep_created, s3::kKeepCreatedHelp)
       .Bool("--disable-created", &removal->disable_created,
             "Disable the keys that were created with it, which is the default")
       .Footer("Example: ballast key remove GZ3KQ5XN7M2DPA4RWT6B");
-  verbs
-      .Add("key end-sessions", "End all temporary credentials and console logins; access keys stay",
-           RunEndSessions)
-      .Footer("Example: ballast key end-sessions");
+  verbs.AddPlain("key end-sessions",
+                 "End all temporary credentials and console logins; access keys stay",
+                 RunEndSessions);
 }
 
 }  // namespace ballast::client

@@ -40,10 +40,9 @@
 #include "protos/shardctl_service.pb.h"
 
 namespace ballast::client {
+namespace {
 
 // group list, join, leave and weight; shards; shard move and cancel; migrations.
-
-namespace {
 
 absl::Status PrintGroups(Command& command, const api::ShardMap& map) {
   return PrintEither(command, admin::CommandJson(map, "shards"),
@@ -96,10 +95,8 @@ absl::Status Change(Command& command, const admin::Message& request,
         return absl::OkStatus();
       });
   if (command.notes_wanted()) WriteAll(STDERR_FILENO, "\r\033[K");
-  if (absl::IsCancelled(arrived))
-    return absl::CancelledError(
-        "shard migration continues in the background; see 'ballast migrations'");
-  RETURN_IF_ERROR(arrived);
+  RETURN_IF_ERROR(IfInterrupted(
+      arrived, "shard migration continues in the background; see 'ballast migrations'"));
   return PrintGroups(command, map);
 }
 
@@ -232,97 +229,7 @@ constexpr char kWaits[] =
     "\nWaits until the shards have migrated, or until --timeout if given. Migration continues if "
     "the command is interrupted.";
 
-}  // namespace
-
-void AddGroupVerbs(Verbs& verbs) {
-  CliOptions& options = verbs.options;
-  const auto group = std::make_shared<std::string>();
-  verbs.Add("group", "Manage the groups of masters that hold the metadata (for users: user group)")
-      .Footer("For groups of users, see 'ballast user group'.");
-  verbs.Add("group list", "List the groups with their masters and shard counts", RunGroupList)
-      .Footer("Example: ballast group list");
-  const auto masters = std::make_shared<std::vector<std::string>>();
-  const auto weight = std::make_shared<std::string>();
-  const auto new_weight = std::make_shared<FlagText>();
-  verbs
-      .Add("group join",
-           "Add a master group and assign it a share of the shards, or change its addresses",
-           RunGroupJoin,
-           [&options, group, masters, new_weight](const std::set<std::string>&) -> absl::Status {
-             RETURN_IF_ERROR(CheckGroup(*group, &options));
-             if (new_weight->has_value()) {
-               RETURN_IF_ERROR(CheckWeight(**new_weight, &options));
-             }
-             return CheckMasters(*masters, &options);
-           })
-      .Positional("GROUP", group.get(), "Group number, starting at 1")
-      .Positionals("HOST:PORT", masters.get(),
-                   "Addresses of the 1, 3 or 5 masters in node id order, or each as NODE=HOST:PORT")
-      .String("--weight", new_weight.get(),
-              "Relative share of the shards, 1 to 1000 (default: 1 for a new group)")
-      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
-      .Bool("--force", &options.force,
-            "Add the group even if its masters are unreachable from here")
-      .Footer(absl::StrCat("Example: ballast group join 1 127.0.0.1:7500", kWaits));
-  verbs
-      .Add("group leave", "Remove a group and migrate its shards to the other groups",
-           RunGroupLeave,
-           [&options, group](const std::set<std::string>&) { return CheckGroup(*group, &options); })
-      .Positional("GROUP", group.get(), "Group number")
-      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
-      .Footer(absl::StrCat("Example: ballast group leave 2", kWaits,
-                           " The group's masters must keep running until migration ends."));
-
-  verbs
-      .Add("group weight", "Change a group's share of the shards", RunGroupWeight,
-           [&options, group, weight](const std::set<std::string>&) -> absl::Status {
-             RETURN_IF_ERROR(CheckGroup(*group, &options));
-             return CheckWeight(*weight, &options);
-           })
-      .Positional("GROUP", group.get(), "Group number")
-      .Positional("WEIGHT", weight.get(),
-                  "1 to 1000; a group of weight 2 gets twice as many shards as one of weight 1")
-      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
-      .Footer(absl::StrCat("Example: ballast group weight 2 3", kWaits));
-
-  const auto shards = std::make_shared<std::vector<std::string>>();
-  verbs
-      .Add("shards", "Show which group owns which shards", RunShards,
-           [&options, shards](const std::set<std::string>&) {
-             return CheckShards(*shards, &options);
-           })
-      .Positionals("SHARD", shards.get(), "Shard numbers, starting at 0 (default: all)", false)
-      .Footer("Example: ballast shards 0 17");
-  const auto shard = std::make_shared<std::string>();
-  verbs.Add("shard", "Move a shard manually, or cancel a move");
-  verbs
-      .Add("shard move", "Move a shard to a group", RunShardMove,
-           [&options, shard, group](const std::set<std::string>&) -> absl::Status {
-             RETURN_IF_ERROR(CheckShards({*shard}, &options));
-             return CheckGroup(*group, &options);
-           })
-      .Positional("SHARD", shard.get(), "Shard number, starting at 0")
-      .Positional("GROUP", group.get(), "Destination group number")
-      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
-      .Footer(absl::StrCat("Example: ballast shard move 17 2", kWaits,
-                           " All shards are rebalanced the next time a group joins or leaves."));
-  verbs
-      .Add("shard cancel", "Cancel a migration and return the shard to its source group",
-           RunShardCancel,
-           [&options, shard](const std::set<std::string>&) {
-             return CheckShards({*shard}, &options);
-           })
-      .Positional("SHARD", shard.get(), "Shard number, starting at 0")
-      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
-      .Footer(absl::StrCat("Example: ballast shard cancel 17", kWaits,
-                           " No data is lost, even if the destination group is down."));
-  verbs.Add("migrations", "Show the progress of shard migrations between groups", RunMigrations)
-      .Footer("Example: ballast migrations");
-}
-
 // The verbs about routing pools.
-
-namespace {
 
 constexpr int kRows = 17, kColumns = 37;
 constexpr double kTurn = 6.283185307179586;
@@ -415,9 +322,9 @@ absl::Status RunPoolAdd(Command& command) {
 }
 
 absl::Status RunPoolDelete(Command& command) {
-  api::DeletePoolRequest request;
-  request.set_pool(command.options.pool);
-  RETURN_IF_ERROR(command.Call<v1::DeletePoolResponse>(request).status());
+  RETURN_IF_ERROR(
+      command.Call<v1::DeletePoolResponse>(RequestFor<api::DeletePoolRequest>(command.options.pool))
+          .status());
   return PrintEither(command, "{}", absl::StrCat("pool ", command.options.pool, " is gone\n"));
 }
 
@@ -458,8 +365,6 @@ absl::Status CheckWeight(const FlagText& text, CliOptions* options) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
 void AddPoolVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
   const auto weight = std::make_shared<FlagText>();
@@ -472,7 +377,7 @@ void AddPoolVerbs(Verbs& verbs) {
   verbs.Add("pool delete", "Delete a pool", RunPoolDelete)
       .Positional("POOL", &options.pool, "Pool name")
       .Footer("Example: ballast pool delete caches");
-  verbs.Add("pool list", "List all pools", RunPoolList).Footer("Example: ballast pool list");
+  verbs.AddPlain("pool list", "List all pools", RunPoolList);
   verbs
       .Add("pool show", "Show a pool's ring and each server's share",
            RunOnPool<api::GetPoolRequest>)
@@ -480,35 +385,111 @@ void AddPoolVerbs(Verbs& verbs) {
       .Footer("Example: ballast pool show caches");
   verbs
       .Add("pool add", "Add servers, or change their weight", RunPoolAdd,
-           [&options, weight](const std::set<std::string>&) {
-             return CheckWeight(*weight, &options);
-           })
+           [&options, weight](const Given&) { return CheckWeight(*weight, &options); })
       .Positional("POOL", &options.pool, "Pool name")
       .Positionals("SERVER", &options.servers, "Server names in any form, such as host:port")
       .String("--weight", weight.get(),
               "Weight of each server, 0 to 1000 (default: 1 for new servers)")
       .Footer("Example: ballast pool add caches 10.0.0.1:11211 10.0.0.2:11211 --weight 1.5");
-  verbs.Add("pool remove", "Remove servers", RunOnPool<api::RemovePoolServersRequest>)
-      .Positional("POOL", &options.pool, "Pool name")
-      .Positionals("SERVER", &options.servers, "Server names")
-      .Footer("Example: ballast pool remove caches 10.0.0.1:11211");
-  verbs
-      .Add("pool drain", "Stop routing to servers, but keep their weights",
-           RunOnPool<api::DrainPoolServersRequest>)
-      .Positional("POOL", &options.pool, "Pool name")
-      .Positionals("SERVER", &options.servers, "Server names")
-      .Footer("Example: ballast pool drain caches 10.0.0.1:11211");
-  verbs
-      .Add("pool undrain", "Resume routing to drained servers",
-           RunOnPool<api::UndrainPoolServersRequest>)
-      .Positional("POOL", &options.pool, "Pool name")
-      .Positionals("SERVER", &options.servers, "Server names")
-      .Footer("Example: ballast pool undrain caches 10.0.0.1:11211");
+  const auto add_change = [&](const std::string& name, const char* help, VerbCode run) {
+    verbs.Add(name, help, std::move(run))
+        .Positional("POOL", &options.pool, "Pool name")
+        .Positionals("SERVER", &options.servers, "Server names")
+        .Footer("Example: ballast " + name + " caches 10.0.0.1:11211");
+  };
+  add_change("pool remove", "Remove servers", RunOnPool<api::RemovePoolServersRequest>);
+  add_change("pool drain", "Stop routing to servers, but keep their weights",
+             RunOnPool<api::DrainPoolServersRequest>);
+  add_change("pool undrain", "Resume routing to drained servers",
+             RunOnPool<api::UndrainPoolServersRequest>);
   verbs.Add("pool route", "Show which server each key is routed to", RunPoolRoute)
       .Positional("POOL", &options.pool, "Pool name")
       .Positionals("KEY", &options.keys, "Keys to route (arbitrary bytes)")
       .Uint("--count", &options.count, "Number of servers to show: the owner, then its fallbacks")
       .Footer("Example: ballast pool route caches user:17 --count 2");
+}
+
+}  // namespace
+
+void AddGroupVerbs(Verbs& verbs) {
+  CliOptions& options = verbs.options;
+  const auto group = std::make_shared<std::string>();
+  verbs.Add("group", "Manage the groups of masters that hold the metadata (for users: user group)")
+      .Footer("For groups of users, see 'ballast user group'.");
+  verbs.AddPlain("group list", "List the groups with their masters and shard counts", RunGroupList);
+  const auto masters = std::make_shared<std::vector<std::string>>();
+  const auto weight = std::make_shared<std::string>();
+  const auto new_weight = std::make_shared<FlagText>();
+  verbs
+      .Add("group join",
+           "Add a master group and assign it a share of the shards, or change its addresses",
+           RunGroupJoin,
+           [&options, group, masters, new_weight](const Given&) -> absl::Status {
+             RETURN_IF_ERROR(CheckGroup(*group, &options));
+             if (new_weight->has_value()) {
+               RETURN_IF_ERROR(CheckWeight(**new_weight, &options));
+             }
+             return CheckMasters(*masters, &options);
+           })
+      .Positional("GROUP", group.get(), "Group number, starting at 1")
+      .Positionals("HOST:PORT", masters.get(),
+                   "Addresses of the 1, 3 or 5 masters in node id order, or each as NODE=HOST:PORT")
+      .String("--weight", new_weight.get(),
+              "Relative share of the shards, 1 to 1000 (default: 1 for a new group)")
+      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
+      .Bool("--force", &options.force,
+            "Add the group even if its masters are unreachable from here")
+      .Footer(absl::StrCat("Example: ballast group join 1 127.0.0.1:7500", kWaits));
+  verbs
+      .Add("group leave", "Remove a group and migrate its shards to the other groups",
+           RunGroupLeave, [&options, group](const Given&) { return CheckGroup(*group, &options); })
+      .Positional("GROUP", group.get(), "Group number")
+      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
+      .Footer(absl::StrCat("Example: ballast group leave 2", kWaits,
+                           " The group's masters must keep running until migration ends."));
+
+  verbs
+      .Add("group weight", "Change a group's share of the shards", RunGroupWeight,
+           [&options, group, weight](const Given&) -> absl::Status {
+             RETURN_IF_ERROR(CheckGroup(*group, &options));
+             return CheckWeight(*weight, &options);
+           })
+      .Positional("GROUP", group.get(), "Group number")
+      .Positional("WEIGHT", weight.get(),
+                  "1 to 1000; a group of weight 2 gets twice as many shards as one of weight 1")
+      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
+      .Footer(absl::StrCat("Example: ballast group weight 2 3", kWaits));
+
+  const auto shards = std::make_shared<std::vector<std::string>>();
+  verbs
+      .Add("shards", "Show which group owns which shards", RunShards,
+           [&options, shards](const Given&) { return CheckShards(*shards, &options); })
+      .Positionals("SHARD", shards.get(), "Shard numbers, starting at 0 (default: all)", false)
+      .Footer("Example: ballast shards 0 17");
+  const auto shard = std::make_shared<std::string>();
+  verbs.Add("shard", "Move a shard manually, or cancel a move");
+  verbs
+      .Add("shard move", "Move a shard to a group", RunShardMove,
+           [&options, shard, group](const Given&) -> absl::Status {
+             RETURN_IF_ERROR(CheckShards({*shard}, &options));
+             return CheckGroup(*group, &options);
+           })
+      .Positional("SHARD", shard.get(), "Shard number, starting at 0")
+      .Positional("GROUP", group.get(), "Destination group number")
+      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
+      .Footer(absl::StrCat("Example: ballast shard move 17 2", kWaits,
+                           " All shards are rebalanced the next time a group joins or leaves."));
+  verbs
+      .Add("shard cancel", "Cancel a migration and return the shard to its source group",
+           RunShardCancel,
+           [&options, shard](const Given&) { return CheckShards({*shard}, &options); })
+      .Positional("SHARD", shard.get(), "Shard number, starting at 0")
+      .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
+      .Footer(absl::StrCat("Example: ballast shard cancel 17", kWaits,
+                           " No data is lost, even if the destination group is down."));
+  verbs.AddPlain("migrations", "Show the progress of shard migrations between groups",
+                 RunMigrations);
+  AddPoolVerbs(verbs);
 }
 
 }  // namespace ballast::client

@@ -27,10 +27,9 @@
 #include "protos/admin_space.pb.h"
 
 namespace ballast::client {
+namespace {
 
 // The subcommand `protection`.
-
-namespace {
 
 constexpr int kPollsPerProgressNote = 20;
 
@@ -56,7 +55,7 @@ absl::StatusOr<api::SetProtectionRequest> RequestOf(const ProtectionFlags& flags
   return request;
 }
 
-absl::Status CheckProtection(const ProtectionFlags& flags, const std::set<std::string>& given) {
+absl::Status CheckProtection(const ProtectionFlags& flags, const Given& given) {
   if (given.contains("BUCKET") && flags.bucket.empty()) return Misuse("BUCKET is empty");
   ASSIGN_OR_RETURN(const api::SetProtectionRequest request, RequestOf(flags));
   return flags.sets() || flags.inherit ? admin::CheckProtectionRequest(request) : absl::OkStatus();
@@ -81,13 +80,13 @@ bool RisesWithMachines(const ProtectionFlags& flags) {
 
 absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
   ASSIGN_OR_RETURN(api::ProtectionReport report, GetOrSetProtection(command, flags));
-  if (!command.options.quiet && !command.options.json && flags.survive == "0") {
-    Note(
+  if (flags.survive == "0") {
+    command.Inform(
         "with --survive 0, data is lost with any disk, and 'ballast machine may-stop' refuses a "
         "machine that holds some of it");
   }
-  if (!command.options.quiet && !command.options.json && RisesWithMachines(flags)) {
-    Note(
+  if (RisesWithMachines(flags)) {
+    command.Inform(
         "adding machines can raise this number to 2; to prevent that, start ballastd with "
         "--replicas");
   }
@@ -101,44 +100,14 @@ absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
             Note(progress);
           return absl::OkStatus();
         });
-    if (absl::IsCancelled(ended))
-      return absl::CancelledError("stopped waiting; the conversion continues");
-    RETURN_IF_ERROR(ended);
+    RETURN_IF_ERROR(IfInterrupted(ended, "stopped waiting; the conversion continues"));
   }
   RETURN_IF_ERROR(
       PrintEither(command, report, ProtectionText({report.settings(), report.state()})));
   return report.settings().classes().empty() ? absl::OkStatus() : PrintDefinedClasses(command);
 }
 
-}  // namespace
-
-void AddProtectionVerb(Verbs& verbs) {
-  const auto flags = std::make_shared<ProtectionFlags>();
-  verbs
-      .Add(
-          "protection", "Show or change how many failures data survives, and its erasure coding",
-          [flags](Command& command) { return RunProtection(command, *flags); },
-          [flags](const std::set<std::string>& given) { return CheckProtection(*flags, given); })
-      .Positional("BUCKET", &flags->bucket, "Change this bucket instead of the default", false)
-      .String("--survive", &flags->survive,
-              "Number of disks that may fail, 0 to 4. Without --erasure, the erasure profile is "
-              "chosen again")
-      .Environment("")
-      .String("--erasure", &flags->erasure,
-              "compact: use the least space. auto: survive as many lost machines as replicas "
-              "would. off: use replicas. K+M: that many data and parity fragments, such as 4+2")
-      .Environment("")
-      .Bool("--inherit", &flags->inherit, "Let the bucket follow the default again")
-      .Environment("")
-      .Bool("--wait", &flags->wait, "Wait until stored data has been converted")
-      .Footer(
-          "Stored data is converted in the background. Objects with a requested "
-          "number of replicas stay replicated. Example: ballast protection --survive 2");
-}
-
 // The subcommand `space`.
-
-namespace {
 
 constexpr size_t kLargestBucketsShown = 5;
 
@@ -230,14 +199,10 @@ absl::Status RunSpace(Command& command) {
   return Print(LargestBucketsText(*buckets));
 }
 
-}  // namespace
-
 void AddSpaceVerb(Verbs& verbs) {
   verbs.Add("space", "Show what is stored, and what takes the space of the disks", RunSpace)
       .Footer("For all buckets, see 'ballast bucket list'.\nExample: ballast space");
 }
-
-namespace {
 
 struct ClassFlags {
   std::string name;
@@ -278,8 +243,7 @@ std::string ClassesText(const api::ClassReport& report) {
                       "\ndisks: ", absl::StrJoin(report.labels(), ", ", add_label), "\n");
 }
 
-template <typename Request>
-absl::Status CallAndPrintClasses(Command& command, const Request& request) {
+absl::Status CallAndPrintClasses(Command& command, const admin::Message& request) {
   ASSIGN_OR_RETURN(const auto report, command.Call<api::ClassReport>(request));
   return PrintEither(command, report, ClassesText(report));
 }
@@ -321,13 +285,15 @@ absl::Status RunClassSet(Command& command, const ClassFlags& flags) {
   return absl::OkStatus();
 }
 
+absl::Status RunClassRemove(Command& command, const ClassFlags& flags) {
+  return CallAndPrintClasses(command, RequestFor<api::RemoveClassRequest>(flags.Name()));
+}
+
 absl::Status RunBucketClass(Command& command, const ClassFlags& flags) {
-  api::GetBucketRequest get;
-  get.set_bucket(flags.bucket);
   api::SetBucketClassRequest set;
   set.set_bucket(flags.bucket);
   set.set_storage_class(flags.Name());
-  ASSIGN_OR_RETURN(const auto bucket, flags.name.empty() ? command.Call<api::Bucket>(get)
+  ASSIGN_OR_RETURN(const auto bucket, flags.name.empty() ? command.GetBucket(flags.bucket)
                                                          : command.Call<api::Bucket>(set));
   return PrintEither(command, bucket,
                      absl::StrCat(bucket.name(), ": new objects are ",
@@ -335,27 +301,15 @@ absl::Status RunBucketClass(Command& command, const ClassFlags& flags) {
                                   " unless they name a class\n"));
 }
 
-}  // namespace
-
-absl::Status PrintDefinedClasses(Command& command) {
-  if (command.options.json) return absl::OkStatus();
-  const auto report = command.Call<api::ClassReport>(api::ListClassesRequest());
-  return report.ok() && report->classes_size() > 1 ? Print("\n" + ClassesText(*report))
-                                                   : absl::OkStatus();
-}
-
 void AddClassVerbs(Verbs& verbs) {
   const auto flags = std::make_shared<ClassFlags>();
-  const auto check = [flags](const std::set<std::string>&) { return CheckClassFlags(*flags); };
   verbs.Add("class", "Put storage classes on different disks");
+  verbs.AddPlain(
+      "class list", "List the storage classes with their space, and the labels of the disks",
+      [](Command& command) { return CallAndPrintClasses(command, api::ListClassesRequest()); });
   verbs
-      .Add("class list", "List the storage classes with their space, and the labels of the disks",
-           [](Command& command) { return CallAndPrintClasses(command, api::ListClassesRequest()); })
-      .Footer("Example: ballast class list");
-  verbs
-      .Add(
-          "class set", "Choose the disks and the protection of a storage class",
-          [flags](Command& command) { return RunClassSet(command, *flags); }, check)
+      .Add("class set", "Choose the disks and the protection of a storage class", flags,
+           RunClassSet, CheckClassFlags)
       .Positional("CLASS", &flags->name, absl::StrJoin(kStorageClassNames, ", "))
       .NoEnvironment()
       .String("--label", &flags->label, "Label of its disks, such as ssd or hdd; all: every disk")
@@ -368,26 +322,53 @@ void AddClassVerbs(Verbs& verbs) {
           "The protection of STANDARD is the store's. Stored objects move in the background.\n"
           "Example: ballast class set STANDARD_IA --label hdd --erasure 8+3");
   verbs
-      .Add(
-          "class remove", "Store the objects of a class like STANDARD again",
-          [flags](Command& command) {
-            api::RemoveClassRequest request;
-            request.set_name(flags->Name());
-            return CallAndPrintClasses(command, request);
-          },
-          check)
+      .Add("class remove", "Store the objects of a class like STANDARD again", flags,
+           RunClassRemove, CheckClassFlags)
       .Positional("CLASS", &flags->name, "Its name")
       .Footer("No object is deleted. Example: ballast class remove STANDARD_IA");
+}
+
+}  // namespace
+
+absl::Status PrintDefinedClasses(Command& command) {
+  if (command.options.json) return absl::OkStatus();
+  const auto report = command.Call<api::ClassReport>(api::ListClassesRequest());
+  return report.ok() && report->classes_size() > 1 ? Print("\n" + ClassesText(*report))
+                                                   : absl::OkStatus();
 }
 
 void AddBucketClassVerb(Verbs& verbs) {
   const auto flags = std::make_shared<ClassFlags>();
   verbs
-      .Add("bucket class", "Show or set the storage class of a bucket's new objects",
-           [flags](Command& command) { return RunBucketClass(command, *flags); })
+      .Add("bucket class", "Show or set the storage class of a bucket's new objects", flags,
+           RunBucketClass)
       .Positional("BUCKET", &flags->bucket, "Bucket name")
       .Positional("CLASS", &flags->name, "Such as STANDARD or STANDARD_IA", false)
       .Footer("Stored objects do not change. Example: ballast bucket class archive STANDARD_IA");
+}
+
+void AddProtectionVerbs(Verbs& verbs) {
+  const auto flags = std::make_shared<ProtectionFlags>();
+  verbs
+      .Add("protection", "Show or change how many failures data survives, and its erasure coding",
+           flags, RunProtection, CheckProtection)
+      .Positional("BUCKET", &flags->bucket, "Change this bucket instead of the default", false)
+      .String("--survive", &flags->survive,
+              "Number of disks that may fail, 0 to 4. Without --erasure, the erasure profile is "
+              "chosen again")
+      .Environment("")
+      .String("--erasure", &flags->erasure,
+              "compact: use the least space. auto: survive as many lost machines as replicas "
+              "would. off: use replicas. K+M: that many data and parity fragments, such as 4+2")
+      .Environment("")
+      .Bool("--inherit", &flags->inherit, "Let the bucket follow the default again")
+      .Environment("")
+      .Bool("--wait", &flags->wait, "Wait until stored data has been converted")
+      .Footer(
+          "Stored data is converted in the background. Objects with a requested "
+          "number of replicas stay replicated. Example: ballast protection --survive 2");
+  AddClassVerbs(verbs);
+  AddSpaceVerb(verbs);
 }
 
 }  // namespace ballast::client

@@ -37,10 +37,11 @@
 #include "protos/shardctl_service.pb.h"
 
 namespace ballast::client {
+namespace {
 
 // status, free, and disk list, drain, undrain and remove.
 
-namespace {
+constexpr char kDisksHelp[] = "Ids, names or addresses, as shown by 'disk list'";
 
 absl::Status RunStatus(Command& command, bool verbose) {
   api::GetStatusRequest request;
@@ -91,7 +92,7 @@ absl::Status RunServersRemove(Command& command) {
   return command.Follow<api::RemoveServersResponse>(
       WithServers(command, registry, request), [&](const api::RemoveServersResponse& response) {
         if (!response.waiting().empty()) {
-          if (!command.options.quiet && !command.options.json) Note(response.waiting());
+          command.Inform(response.waiting());
           return absl::OkStatus();
         }
         const v1::CheckRemovalResponse& cost = response.cost();
@@ -133,8 +134,7 @@ absl::Status AwaitDrains(Command& command) {
         if (command.notes_wanted() && std::exchange(shown, text) != text) Complain(text);
         return absl::OkStatus();
       });
-  return absl::IsCancelled(ended) ? absl::CancelledError("stopped waiting; the drain continues")
-                                  : ended;
+  return IfInterrupted(ended, "stopped waiting; the drain continues");
 }
 
 template <typename Request>
@@ -148,92 +148,7 @@ absl::Status SetState(Command& command, absl::string_view outcome, const Request
   return PrintEither(command, changed, text);
 }
 
-}  // namespace
-
-void AddServerVerbs(Verbs& verbs) {
-  CliOptions& options = verbs.options;
-  const auto verbose = std::make_shared<bool>(false);
-  verbs
-      .Add("status", "Show the store's health, what is stored, the space left, and what to do",
-           [verbose](Command& command) { return RunStatus(command, *verbose); })
-      .Bool("-v,--verbose", verbose.get(),
-            "Show every finding, and the groups, servers, chunks and background work")
-      .Bool("--check", &options.check,
-            "Exit with status 1 if redundancy is degraded or unknown, or if data, keys or "
-            "notifications are at risk")
-      .Environment("")
-      .Footer(
-          "Without --check, the exit status is 1 only if a group or the controllers have no "
-          "leader.\nExample: ballast status --check || echo 'the store needs attention'");
-  const auto reclaim = std::make_shared<api::ReclaimSpaceRequest>();
-  verbs
-      .Add(
-          "free",
-          "Reclaim the space of deleted and replaced objects, which then cannot be restored",
-          [reclaim](Command& command) { return RunFree(command, *reclaim); },
-          [reclaim](const std::set<std::string>& given) {
-            if (!given.contains("--retained")) reclaim->clear_retained();
-            if (!given.contains("--bucket")) reclaim->clear_bucket();
-            return absl::OkStatus();
-          })
-      .String("--retained", reclaim->mutable_retained(),
-              "At a replication destination: erase only what the source deleted at least this long "
-              "ago, such as 30d")
-      .Environment("")
-      .String("--bucket", reclaim->mutable_bucket(), "With --retained: only in this bucket")
-      .Environment("");
-}
-
-void AddDiskStateVerbs(Verbs& verbs) {
-  verbs.Add("disk list", "List the disks of all machines", RunServers)
-      .Bool("--removed", &verbs.options.with_removed, "Include removed disks")
-      .Footer("Example: ballast disk list");
-  const auto wait = std::make_shared<bool>(false);
-  const auto drain = [wait](Command& command) {
-    RETURN_IF_ERROR(SetState<api::DrainServersRequest>(
-        command, "draining; 'ballast status' shows how far it is"));
-    return *wait ? AwaitDrains(command) : absl::OkStatus();
-  };
-  verbs.Add("disk drain", "Move all chunks off disks and stop placing new ones on them", drain)
-      .Positionals("DISK", &verbs.options.servers,
-                   "Ids, names or addresses, as shown by 'disk list'")
-      .Bool("--wait", wait.get(), "Wait until all drains are done")
-      .Environment("")
-      .Footer("Examples: ballast disk drain 10.0.0.5:7600, ballast disk drain node2:/srv/disk1");
-  verbs
-      .Add("disk undrain", "Return drained or removed disks to service",
-           [](Command& command) { return SetState<api::UndrainServersRequest>(command, "active"); })
-      .Positionals("DISK", &verbs.options.servers,
-                   "Ids, names or addresses, as shown by 'disk list'")
-      .Footer("Example: ballast disk undrain 10.0.0.5:7600");
-  const auto label = std::make_shared<std::string>();
-  const auto set_label = [label](Command& command) {
-    if (label->empty()) return Misuse("LABEL is empty; to remove a label, give auto");
-    api::LabelServersRequest request;
-    request.set_label(*label == "auto" ? "" : *label);
-    return SetState(command, "label " + *label, request);
-  };
-  verbs.Add("disk label", "Set the label by which storage classes select disks", set_label)
-      .Positional("LABEL", label.get(), "Such as ssd or nvme; auto: as the kernel reports the disk")
-      .Positionals("DISK", &verbs.options.servers,
-                   "Ids, names or addresses, as shown by 'disk list'")
-      .Footer("Example: ballast disk label ssd /srv/disk1 /srv/disk2");
-  verbs.Add("disk remove", "Remove drained or failed disks permanently", RunServersRemove)
-      .Positionals("DISK", &verbs.options.servers,
-                   "Ids, names or addresses, as shown by 'disk list'")
-      .Bool("--force", &verbs.options.force,
-            "Remove them even if data is lost, and list the affected objects")
-      .Environment("")
-      .Footer(
-          "If a replaced disk and its successor have the same name, the replaced one is "
-          "removed.\nA disk is not removed while it holds the last copy of a chunk. To bring a "
-          "removed disk back with its data, run 'ballast disk undrain ID'; to bring it back empty, "
-          "format its directory again.\nExample: ballast disk remove node2:/srv/disk1");
-}
-
 // rebalance check, plan, run and stop; copies; repair all.
-
-namespace {
 
 std::string RebalanceText(const v1::RebalanceState& state, const ServerNames& names) {
   std::string text =
@@ -354,22 +269,8 @@ absl::Status RunRepairAll(Command& command) {
 
 std::string CopiesText(const v1::ListCopiesResponse& response) {
   const auto state = [](const v1::CopyInfo& copy) -> std::string {
-    switch (copy.state()) {
-      case v1::CopyInfo::STATE_WAITING:
-        return "waiting";
-      case v1::CopyInfo::STATE_COPYING:
-        return "copying";
-      case v1::CopyInfo::STATE_CHECKING:
-        return "checking";
-      case v1::CopyInfo::STATE_LOGGING:
-        return "logging";
-      case v1::CopyInfo::STATE_DONE:
-        return "done";
-      case v1::CopyInfo::STATE_FAILED:
-        return absl::StrCat("failed: ", copy.error());
-      default:
-        return "unknown";
-    }
+    if (copy.state() == v1::CopyInfo::STATE_FAILED) return "failed: " + copy.error();
+    return EnumText(v1::CopyInfo::State_Name(copy.state()));
   };
   const auto name = [](const v1::CopyInfo::Server& server) {
     return NameOr(server.name(), server.server_id());
@@ -396,18 +297,15 @@ absl::Status RunCopies(Command& command) {
   return PrintEither(command, response, CopiesText(response));
 }
 
-}  // namespace
-
 void AddRebalanceVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
   verbs.Add("rebalance", "Check and even out the usage of the disks");
-  verbs
-      .Add("rebalance check", "Show overloaded and underloaded disks and the rebalancing status",
-           RunRebalanceCheck)
-      .Footer("Example: ballast rebalance check");
+  verbs.AddPlain("rebalance check",
+                 "Show overloaded and underloaded disks and the rebalancing status",
+                 RunRebalanceCheck);
   verbs
       .Add("rebalance plan", "Show a rebalancing plan without moving data", RunRebalancePlan,
-           [&options](const std::set<std::string>&) {
+           [&options](const Given&) {
              return options.moves_shown > 1000 ? Misuse("--moves: 0 to 1000") : absl::OkStatus();
            })
       .Uint("--moves", &options.moves_shown, "Number of moves to show, 0 to 1000")
@@ -415,11 +313,10 @@ void AddRebalanceVerbs(Verbs& verbs) {
   verbs.Add("rebalance run", "Rebalance the disks now and show progress", RunRebalanceRun)
       .Bool("--no-wait", &options.no_wait, "Start rebalancing and return immediately")
       .Footer("Example: ballast rebalance run --no-wait");
-  verbs.Add("rebalance stop", "Stop scheduling new moves", RunRebalanceStop)
-      .Footer("Example: ballast rebalance stop");
+  verbs.AddPlain("rebalance stop", "Stop scheduling new moves", RunRebalanceStop);
   verbs
       .Add("copies", "Show what repair and rebalancing are moving between disks", RunCopies,
-           [&options](const std::set<std::string>&) {
+           [&options](const Given&) {
              return options.ended_shown > 1000 ? Misuse("--ended: 0 to 1000") : absl::OkStatus();
            })
       .Uint("--ended", &options.ended_shown,
@@ -428,10 +325,87 @@ void AddRebalanceVerbs(Verbs& verbs) {
           "'ballast protection' and 'ballast replicas' set the number of copies. For a copy in "
           "another store, see 'ballast replicate'.\nExample: ballast copies --ended 20");
   verbs.Add("repair", "Control automatic repair");
+  verbs.AddPlain("repair all", "Repair everything now, without waiting for unresponsive disks",
+                 RunRepairAll);
+}
+
+}  // namespace
+
+void AddDiskStateVerbs(Verbs& verbs) {
+  verbs.Add("disk list", "List the disks of all machines", RunServers)
+      .Bool("--removed", &verbs.options.with_removed, "Include removed disks")
+      .Footer("Example: ballast disk list");
+  const auto wait = std::make_shared<bool>(false);
+  const auto drain = [wait](Command& command) {
+    RETURN_IF_ERROR(SetState<api::DrainServersRequest>(
+        command, "draining; 'ballast status' shows how far it is"));
+    return *wait ? AwaitDrains(command) : absl::OkStatus();
+  };
+  verbs.Add("disk drain", "Move all chunks off disks and stop placing new ones on them", drain)
+      .Positionals("DISK", &verbs.options.servers, kDisksHelp)
+      .Bool("--wait", wait.get(), "Wait until all drains are done")
+      .Environment("")
+      .Footer("Examples: ballast disk drain 10.0.0.5:7600, ballast disk drain node2:/srv/disk1");
   verbs
-      .Add("repair all", "Repair everything now, without waiting for unresponsive disks",
-           RunRepairAll)
-      .Footer("Example: ballast repair all");
+      .Add("disk undrain", "Return drained or removed disks to service",
+           [](Command& command) { return SetState<api::UndrainServersRequest>(command, "active"); })
+      .Positionals("DISK", &verbs.options.servers, kDisksHelp)
+      .Footer("Example: ballast disk undrain 10.0.0.5:7600");
+  const auto label = std::make_shared<std::string>();
+  const auto set_label = [label](Command& command) {
+    if (label->empty()) return Misuse("LABEL is empty; to remove a label, give auto");
+    api::LabelServersRequest request;
+    request.set_label(*label == "auto" ? "" : *label);
+    return SetState(command, "label " + *label, request);
+  };
+  verbs.Add("disk label", "Set the label by which storage classes select disks", set_label)
+      .Positional("LABEL", label.get(), "Such as ssd or nvme; auto: as the kernel reports the disk")
+      .Positionals("DISK", &verbs.options.servers, kDisksHelp)
+      .Footer("Example: ballast disk label ssd /srv/disk1 /srv/disk2");
+  verbs.Add("disk remove", "Remove drained or failed disks permanently", RunServersRemove)
+      .Positionals("DISK", &verbs.options.servers, kDisksHelp)
+      .Bool("--force", &verbs.options.force,
+            "Remove them even if data is lost, and list the affected objects")
+      .Environment("")
+      .Footer(
+          "If a replaced disk and its successor have the same name, the replaced one is "
+          "removed.\nA disk is not removed while it holds the last copy of a chunk. To bring a "
+          "removed disk back with its data, run 'ballast disk undrain ID'; to bring it back empty, "
+          "format its directory again.\nExample: ballast disk remove node2:/srv/disk1");
+}
+
+void AddServerVerbs(Verbs& verbs) {
+  CliOptions& options = verbs.options;
+  const auto verbose = std::make_shared<bool>(false);
+  verbs
+      .Add("status", "Show the store's health, what is stored, the space left, and what to do",
+           verbose, RunStatus)
+      .Bool("-v,--verbose", verbose.get(),
+            "Show every finding, and the groups, servers, chunks and background work")
+      .Bool("--check", &options.check,
+            "Exit with status 1 if redundancy is degraded or unknown, or if data, keys or "
+            "notifications are at risk")
+      .Environment("")
+      .Footer(
+          "Without --check, the exit status is 1 only if a group or the controllers have no "
+          "leader.\nExample: ballast status --check || echo 'the store needs attention'");
+  const auto reclaim = std::make_shared<api::ReclaimSpaceRequest>();
+  verbs
+      .Add("free",
+           "Reclaim the space of deleted and replaced objects, which then cannot be restored",
+           reclaim, RunFree,
+           [reclaim](const Given& given) {
+             if (!given.contains("--retained")) reclaim->clear_retained();
+             if (!given.contains("--bucket")) reclaim->clear_bucket();
+             return absl::OkStatus();
+           })
+      .String("--retained", reclaim->mutable_retained(),
+              "At a replication destination: erase only what the source deleted at least this long "
+              "ago, such as 30d")
+      .Environment("")
+      .String("--bucket", reclaim->mutable_bucket(), "With --retained: only in this bucket")
+      .Environment("");
+  AddRebalanceVerbs(verbs);
 }
 
 }  // namespace ballast::client

@@ -395,18 +395,17 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
 }
 
 absl::Status RunRecordReset(client::Command& command, const std::string& key) {
-  api::ResetRecordRequest request;
-  request.set_key(key);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::ResetRecordResponse>(request));
-  return client::PrintEither(command, response, response.outcome() + "\n");
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ResetRecordResponse>(
+                                            client::RequestFor<api::ResetRecordRequest>(key)));
+  return PrintEither(command, response, response.outcome() + "\n");
 }
 
 void AddRecordVerbs(client::Verbs& verbs) {
   const auto key = std::make_shared<std::string>();
   verbs.Add("record", "Repair the store's own records of buckets, users and other settings");
   verbs
-      .Add("record reset", "Replace an unreadable record with one that grants no access",
-           [key](client::Command& command) { return RunRecordReset(command, *key); })
+      .Add("record reset", "Replace an unreadable record with one that grants no access", key,
+           RunRecordReset)
       .Positional("KEY", key.get(), "The record, as 'ballast status' names it")
       .Footer("Example: ballast record reset .ballast/s3/buckets/photos");
 }
@@ -416,7 +415,7 @@ void AddRecordVerbs(client::Verbs& verbs) {
 void AddBackupVerbs(client::Verbs& verbs) {
   AddRecordVerbs(verbs);
   client::CliOptions& cli = verbs.options;
-  const auto check_backup = [&cli](const std::set<std::string>&) {
+  const auto check_backup = [&cli](const client::Given&) {
     std::error_code ignored;
     return CheckBackupPath(cli.file, std::filesystem::symlink_status(cli.file, ignored));
   };
@@ -426,17 +425,14 @@ void AddBackupVerbs(client::Verbs& verbs) {
       .Footer("Example: ballast backup /var/backups/ballast.backup");
 
   const auto options = std::make_shared<RestoreOptions>();
-  const auto restore = [options](client::Command& command) {
-    return RunRestore(command, *options);
-  };
-  const auto check_restore = [&cli, options](const std::set<std::string>&) -> absl::Status {
+  const auto check_restore = [&cli, options](const client::Given&) -> absl::Status {
     cli.offline = true;
     std::error_code ignored;
     RETURN_IF_ERROR(CheckBackupPath(cli.file, std::filesystem::status(cli.file, ignored)));
     return ValidateRestoreOptions(*options);
   };
   verbs
-      .Add("restore", "Recreate the metadata of a stopped store from a backup", restore,
+      .Add("restore", "Recreate the metadata of a stopped store from a backup", options, RunRestore,
            check_restore)
       .Positional("FILE", &cli.file, "Backup file")
       .Positionals("DISK", &options->disks, "All disks of the store; disk{1...4} expands to four",

@@ -219,16 +219,15 @@ absl::Status RunHold(Command& command, const HoldOptions& options) {
 
 void AddHoldVerb(Verbs& verbs) {
   const auto hold = std::make_shared<HoldOptions>();
-  const auto check = [hold, &options = verbs.options](const std::set<std::string>&) {
+  const auto check = [hold, &options = verbs.options](const Given&) {
     options.offline = true;  // it needs only the local node, and no leader
     if (hold->accepted_status >= kHoldFailed) return Misuse("--accept-status must be below 125");
     const bool valid = hold->lease >= absl::Seconds(1) && hold->lease <= absl::Hours(1);
     return valid ? absl::OkStatus() : Misuse("--lease must be between 1s and 1h");
   };
   verbs
-      .Add(
-          "hold", "Run a program such as rsync while the store's files are safe to copy",
-          [hold](Command& command) { return RunHold(command, *hold); }, check)
+      .Add("hold", "Run a program such as rsync while the store's files are safe to copy", hold,
+           RunHold, check)
       .Positionals("PROGRAM", &hold->program, "The program and its arguments, after --")
       .NoEnvironment()
       .Uint("--accept-status", &hold->accepted_status,

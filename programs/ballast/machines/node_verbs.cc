@@ -71,8 +71,8 @@ absl::Status RunNodeList(Command& command, bool with_removed) {
   api::ListNodesRequest request;
   request.set_all(with_removed);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::ListNodesResponse>(request));
-  Table table(std::vector(9, Table::Align::kLeft));
-  table.Row({"id", "name", "address", "zone", "state", "alive", "controller", "master", "disks"});
+  auto table = Table::Of(
+      {"id", "name", "address", "zone", "state", "alive", "controller", "master", "disks"});
   const bool several = response.master_groups().groups_size() > 1;
   const auto master = [several](const api::Machine& node) {
     if (!several || node.master_group() == 0) return node.master();
@@ -183,8 +183,7 @@ std::string MayStopText(const api::MayStopResponse& response) {
 
 absl::Status RunMayStop(Command& command, const MayStopFlags& flags) {
   const SteadyTime deadline = RealClock().SteadyNow() + command.options.timeout;
-  api::MayStopRequest request;
-  request.set_node(flags.node);
+  auto request = RequestFor<api::MayStopRequest>(flags.node);
   std::string noted;
   while (true) {
     const SteadyTime begin = RealClock().SteadyNow();
@@ -199,8 +198,7 @@ absl::Status RunMayStop(Command& command, const MayStopFlags& flags) {
     }
     const std::string text =
         response.ok() ? MayStopText(*response) : std::string(response.status().message());
-    if (std::exchange(noted, text) != text && !command.options.quiet && !command.options.json)
-      Note("waiting: " + text);
+    if (std::exchange(noted, text) != text) command.Inform("waiting: " + text);
     if (command.cancel.WaitFor(kMayStopInterval + (end - begin)))
       return absl::CancelledError("cancelled");
   }
@@ -210,7 +208,7 @@ void AddMayStopVerb(Verbs& verbs) {
   const auto flags = std::make_shared<MayStopFlags>();
   verbs
       .Add("machine may-stop", "Check that reads and writes would continue without a machine",
-           [flags](Command& command) { return RunMayStop(command, *flags); })
+           flags, RunMayStop)
       .Positional("MACHINE", &flags->node,
                   "Name or id (default: the machine that runs this command)",
                   /*required=*/false)
@@ -220,50 +218,6 @@ void AddMayStopVerb(Verbs& verbs) {
           "Exits with status 0 only if it may stop. Check and stop one machine at a "
           "time.\nExample: ballast machine may-stop --wait");
 }
-
-}  // namespace
-
-void AddNodeVerbs(Verbs& verbs) {
-  verbs.Add("machine", "List, add and remove the machines of a cluster of ballastd");
-  const auto flags = std::make_shared<InviteFlags>();
-  verbs
-      .Add(
-          "machine add", "Print the command that adds a machine to the cluster",
-          [flags](Command& command) { return RunInvite(command, *flags); },
-          [flags](const std::set<std::string>&) {
-            return admin::InvitationLifetime(InviteRequestOf(*flags)).status();
-          })
-      .NoEnvironment()
-      .String("--address", &flags->host,
-              "Host name or IP address at which other machines reach this one; only for the first "
-              "token (default: the address of the default route)")
-      .Duration("--valid", &flags->valid, "Time until the token expires, at most 168h")
-      .Footer(
-          "On a store of one machine, this enables mutual TLS and opens the "
-          "cluster ports to the network, without downtime.\nExample: ballast machine add");
-  const auto all = std::make_shared<bool>(false);
-  verbs
-      .Add("machine list", "List the machines, their state and their votes",
-           [all](Command& command) { return RunNodeList(command, *all); })
-      .Bool("--all", all.get(), "Include removed machines")
-      .Environment("")
-      .Footer("Example: ballast machine list");
-  const auto what = std::make_shared<std::string>();
-  verbs
-      .Add("machine remove", "Move a machine's data and votes to the others, and lock it out",
-           [what](Command& command) { return RunNodeRemove(command, *what); })
-      .Positional("MACHINE", what.get(), "Name or id, as shown by 'machine list'")
-      .NoEnvironment()
-      .Bool("--force", &verbs.options.force,
-            "Do not wait for its data to move, even if some is lost")
-      .Bool("--no-wait", &verbs.options.no_wait, "Return at once; the removal continues")
-      .Footer(
-          "The machine may be running or dead. This cannot be undone.\nExample: ballast machine "
-          "remove storage2");
-  AddMayStopVerb(verbs);
-}
-
-namespace {
 
 // Other machines may have a disk at the same path.
 std::string NameOfOwnDisk(Command& command, const std::string& path) {
@@ -344,14 +298,12 @@ absl::Status RunDiskAdd(Command& command, const std::vector<std::string>& argume
   return absl::OkStatus();
 }
 
-}  // namespace
-
 void AddDiskVerbs(Verbs& verbs) {
   verbs.Add("disk", "List, add, replace, drain and remove disks");
   const auto directories = std::make_shared<std::vector<std::string>>();
   verbs
-      .Add("disk add", "Add disks, or replace failed ones, without a restart",
-           [directories](Command& command) { return RunDiskAdd(command, *directories); })
+      .Add("disk add", "Add disks, or replace failed ones, without a restart", directories,
+           RunDiskAdd)
       .Positionals("DISK", directories.get(), "One directory per disk, created if it is missing")
       .Bool("--force", &verbs.options.force,
             "Add a directory that shares a device with another disk, or is on the root file system")
@@ -365,8 +317,6 @@ void AddDiskVerbs(Verbs& verbs) {
 
 // member list, add, promote, demote, remove and move.
 
-namespace {
-
 using MemberChange = v1::ChangeMembersRequest;
 
 struct MemberFlags {
@@ -379,8 +329,7 @@ struct MemberFlags {
 
 absl::Status CallAndPrintMembers(Command& command, const admin::Message& request) {
   ASSIGN_OR_RETURN(const auto group, command.Call<v1::GetMembersResponse>(request));
-  Table table(std::vector(4, Table::Align::kLeft));
-  table.Row({"id", "address", "role", "state"});
+  auto table = Table::Of({"id", "address", "role", "state"});
   for (const v1::GroupMember& member : group.members()) {
     const char* const role = member.voter() ? "voter" : "learner";
     const char* const state = member.caught_up() ? "ok" : "catching up";
@@ -391,9 +340,9 @@ absl::Status CallAndPrintMembers(Command& command, const admin::Message& request
   return PrintEither(command, group, table.ToString());
 }
 
-absl::Status RunMemberList(Command& command, uint32_t group) {
+absl::Status RunMemberList(Command& command, const MemberFlags& flags) {
   api::ListMembersRequest request;
-  request.set_group(group);
+  request.set_group(flags.group);
   return CallAndPrintMembers(command, request);
 }
 
@@ -419,8 +368,6 @@ absl::Status ParseMember(MemberFlags& flags, bool with_address) {
   return CheckAddress("HOST:PORT", flags.address);
 }
 
-}  // namespace
-
 void AddMemberVerbs(Verbs& verbs) {
   const auto flags = std::make_shared<MemberFlags>();
   const auto with_group = [flags](FlagSet& verb) -> FlagSet& {
@@ -434,17 +381,15 @@ void AddMemberVerbs(Verbs& verbs) {
     FlagSet& verb = verbs.Add(
         name, help,
         [flags, change](Command& command) { return RunMemberChange(command, change, *flags); },
-        [flags, with_address](const std::set<std::string>&) {
-          return ParseMember(*flags, with_address);
-        });
+        [flags, with_address](const Given&) { return ParseMember(*flags, with_address); });
     verb.Positional(with_address ? "NODE=HOST:PORT" : "NODE", &flags->member,
                     with_address ? "Node id and address" : "Node id");
     return with_group(verb).Footer(absl::StrCat(
         "Example: ballast ", name, with_address ? " 4=d.example:7500" : " 4", " --group 1"));
   };
   verbs.Add("member", "List and change the members of a group of the separate programs");
-  with_group(verbs.Add("member list", "List the members with their roles and states",
-                       [flags](Command& command) { return RunMemberList(command, flags->group); }))
+  with_group(verbs.Add("member list", "List the members with their roles and states", flags,
+                       RunMemberList))
       .Footer("Example: ballast member list --group 1");
   add_change("member add", "Add a running spare, and make it a voter once it has caught up",
              MemberChange::CHANGE_ADD_LEARNER)
@@ -456,6 +401,46 @@ void AddMemberVerbs(Verbs& verbs) {
   add_change("member demote", "Make a voter a learner", MemberChange::CHANGE_DEMOTE);
   add_change("member remove", "Remove a member, running or not", MemberChange::CHANGE_REMOVE);
   add_change("member move", "Change a member's address", MemberChange::CHANGE_SET_ADDRESS);
+}
+
+}  // namespace
+
+void AddNodeVerbs(Verbs& verbs) {
+  verbs.Add("machine", "List, add and remove the machines of a cluster of ballastd");
+  const auto flags = std::make_shared<InviteFlags>();
+  verbs
+      .Add("machine add", "Print the command that adds a machine to the cluster", flags, RunInvite,
+           [flags](const Given&) {
+             return admin::InvitationLifetime(InviteRequestOf(*flags)).status();
+           })
+      .NoEnvironment()
+      .String("--address", &flags->host,
+              "Host name or IP address at which other machines reach this one; only for the first "
+              "token (default: the address of the default route)")
+      .Duration("--valid", &flags->valid, "Time until the token expires, at most 168h")
+      .Footer(
+          "On a store of one machine, this enables mutual TLS and opens the "
+          "cluster ports to the network, without downtime.\nExample: ballast machine add");
+  const auto all = std::make_shared<bool>(false);
+  verbs.Add("machine list", "List the machines, their state and their votes", all, RunNodeList)
+      .Bool("--all", all.get(), "Include removed machines")
+      .Environment("")
+      .Footer("Example: ballast machine list");
+  const auto what = std::make_shared<std::string>();
+  verbs
+      .Add("machine remove", "Move a machine's data and votes to the others, and lock it out", what,
+           RunNodeRemove)
+      .Positional("MACHINE", what.get(), "Name or id, as shown by 'machine list'")
+      .NoEnvironment()
+      .Bool("--force", &verbs.options.force,
+            "Do not wait for its data to move, even if some is lost")
+      .Bool("--no-wait", &verbs.options.no_wait, "Return at once; the removal continues")
+      .Footer(
+          "The machine may be running or dead. This cannot be undone.\nExample: ballast machine "
+          "remove storage2");
+  AddMayStopVerb(verbs);
+  AddDiskVerbs(verbs);
+  AddMemberVerbs(verbs);
 }
 
 }  // namespace ballast::client

@@ -337,7 +337,7 @@ bool IsSecured(Command& command) {
   return trust.ok() && trust->mode() == v1::SECURITY_MODE_ENFORCED;
 }
 
-absl::Status CheckSecureFlags(const SecureOptions& flags, const std::set<std::string>& given) {
+absl::Status CheckSecureFlags(const SecureOptions& flags, const Given& given) {
   if (flags.step && !flags.rotate) return Misuse("--step needs --rotate");
   for (const char* flag : {"--out", "--prepare", "--certificate-lifetime"}) {
     if (flags.rotate && given.contains(flag))
@@ -366,8 +366,7 @@ absl::Status RunSecure(Command& command, const SecureOptions& options) {
 absl::Status RunCredentialsList(Command& command) {
   ASSIGN_OR_RETURN(const auto cluster,
                    command.Call<api::ListCredentialsResponse>(api::ListCredentialsRequest()));
-  Table table(std::vector(5, Table::Align::kLeft));
-  table.Row({"id", "role", "state", "expires", "name"});
+  auto table = Table::Of({"id", "role", "state", "expires", "name"});
   for (const api::Credential& principal : cluster.credentials()) {
     const char* state = ExpiryOf(principal) <= RealClock().WallNow() ? "expired" : "valid";
     if (principal.revoked()) state = "revoked";
@@ -395,7 +394,7 @@ absl::Status RunCredentials(Command& command, const CredentialsFlags& flags) {
                                   "\nexpires    ", TimeText(principal.expires_unix_ms()), "\n"));
 }
 
-absl::Status CheckCredentialsFlags(CredentialsFlags& flags, const std::set<std::string>& given) {
+absl::Status CheckCredentialsFlags(CredentialsFlags& flags, const Given& given) {
   if (flags.force && flags.action != "revoke")
     return Misuse("--force needs 'credentials revoke ID'");
   if (flags.action == "list" || flags.action == "revoke") {
@@ -420,56 +419,6 @@ absl::Status CheckCredentialsFlags(CredentialsFlags& flags, const std::set<std::
   }
   return absl::OkStatus();
 }
-
-}  // namespace
-
-void AddSecurityVerbs(Verbs& verbs) {
-  const auto secure = std::make_shared<SecureOptions>();
-  verbs
-      .Add(
-          "secure", "Rotate the store's keys, or turn on mutual TLS in an open cluster",
-          [secure](Command& command) { return RunSecure(command, *secure); },
-          [secure](const std::set<std::string>& given) { return CheckSecureFlags(*secure, given); })
-      .NoEnvironment()
-      .String(
-          "--out", &secure->out,
-          "Directory for your administrator credentials; needed except on a controller's machine")
-      .Bool("--prepare", &secure->prepare,
-            "Stop before plain text is refused, so that clients can get credentials first")
-      .Bool("--force", &secure->force,
-            "Continue although servers are down; they are locked out. With --rotate: do not wait "
-            "for clients to renew their credentials")
-      .Bool("--rotate", &secure->rotate,
-            "Replace the certificate authority and the sealing key, or continue doing so")
-      .Bool("--step", &secure->step, "With --rotate: stop after the next of its five steps")
-      .Duration("--certificate-lifetime", &secure->certificate_lifetime,
-                "Lifetime of servers' certificates, which they renew themselves; 0s: unchanged, "
-                "initially 3 years")
-      .Footer("This cannot be undone.\nExample: ballast secure --out admin-credentials");
-
-  const auto flags = std::make_shared<CredentialsFlags>();
-  verbs
-      .Add(
-          "credentials", "Issue, list or revoke certificates for gRPC clients and servers",
-          [flags](Command& command) { return RunCredentials(command, *flags); },
-          [flags](const std::set<std::string>& given) {
-            return CheckCredentialsFlags(*flags, given);
-          })
-      .Positional("ACTION", &flags->action, "list or revoke (default: issue)", false)
-      .Positional("ID", &flags->id, "Credentials to revoke, as shown by 'credentials list'", false)
-      .NoEnvironment()
-      .Bool("--force", &flags->force,
-            "With revoke: accept an id that is not listed, as after a restore")
-      .String("--out", &flags->issue.out,
-              "Directory for ca.pem, cert.pem and key.pem; existing credentials are renewed")
-      .String("--role", &flags->role, "client, node or administrator")
-      .String("--name", &flags->issue.name, "Label shown by 'credentials list' (default: the role)")
-      .Duration("--valid", &flags->issue.valid,
-                "Lifetime (default: one year; for a node, the cluster's certificate lifetime)")
-      .Footer("Example: ballast credentials --out app-credentials --name backup-job");
-}
-
-namespace {
 
 // False for a file on a device of the store. It is written, because it is often moved elsewhere next.
 absl::StatusOr<bool> IsOnOtherStorage(Command& command, const std::string& path) {
@@ -556,20 +505,60 @@ absl::Status RunSealingKeyExport(Command& command, std::string path) {
       absl::StrCat("the sealing key ", id, " is in ", path, "; keep it apart from the backups\n"));
 }
 
-}  // namespace
-
 void AddSealingKeyVerbs(Verbs& verbs) {
   const auto path = std::make_shared<std::string>();
   verbs.Add("sealing-key", "Copy the key that encrypts the store's secrets");
   verbs
-      .Add(
-          "sealing-key export", "Write the sealing key to a file, or verify an existing copy",
-          [path](Command& command) { return RunSealingKeyExport(command, *path); },
-          [path](const std::set<std::string>&) {
-            return path->empty() ? Misuse("FILE is empty") : absl::OkStatus();
-          })
+      .Add("sealing-key export", "Write the sealing key to a file, or verify an existing copy",
+           path, RunSealingKeyExport,
+           [path](const Given&) {
+             return path->empty() ? Misuse("FILE is empty") : absl::OkStatus();
+           })
       .Positional("FILE", path.get(), "A file, a directory, or - for standard output")
       .Footer("Example: ballast sealing-key export /mnt/usb");
+}
+
+}  // namespace
+
+void AddSecurityVerbs(Verbs& verbs) {
+  const auto secure = std::make_shared<SecureOptions>();
+  verbs
+      .Add("secure", "Rotate the store's keys, or turn on mutual TLS in an open cluster", secure,
+           RunSecure, CheckSecureFlags)
+      .NoEnvironment()
+      .String(
+          "--out", &secure->out,
+          "Directory for your administrator credentials; needed except on a controller's machine")
+      .Bool("--prepare", &secure->prepare,
+            "Stop before plain text is refused, so that clients can get credentials first")
+      .Bool("--force", &secure->force,
+            "Continue although servers are down; they are locked out. With --rotate: do not wait "
+            "for clients to renew their credentials")
+      .Bool("--rotate", &secure->rotate,
+            "Replace the certificate authority and the sealing key, or continue doing so")
+      .Bool("--step", &secure->step, "With --rotate: stop after the next of its five steps")
+      .Duration("--certificate-lifetime", &secure->certificate_lifetime,
+                "Lifetime of servers' certificates, which they renew themselves; 0s: unchanged, "
+                "initially 3 years")
+      .Footer("This cannot be undone.\nExample: ballast secure --out admin-credentials");
+
+  const auto flags = std::make_shared<CredentialsFlags>();
+  verbs
+      .Add("credentials", "Issue, list or revoke certificates for gRPC clients and servers", flags,
+           RunCredentials, CheckCredentialsFlags)
+      .Positional("ACTION", &flags->action, "list or revoke (default: issue)", false)
+      .Positional("ID", &flags->id, "Credentials to revoke, as shown by 'credentials list'", false)
+      .NoEnvironment()
+      .Bool("--force", &flags->force,
+            "With revoke: accept an id that is not listed, as after a restore")
+      .String("--out", &flags->issue.out,
+              "Directory for ca.pem, cert.pem and key.pem; existing credentials are renewed")
+      .String("--role", &flags->role, "client, node or administrator")
+      .String("--name", &flags->issue.name, "Label shown by 'credentials list' (default: the role)")
+      .Duration("--valid", &flags->issue.valid,
+                "Lifetime (default: one year; for a node, the cluster's certificate lifetime)")
+      .Footer("Example: ballast credentials --out app-credentials --name backup-job");
+  AddSealingKeyVerbs(verbs);
 }
 
 }  // namespace ballast::client

@@ -8,12 +8,8 @@
 
 namespace ballast::client {
 
-void AddNodeVerbs(Verbs& verbs);      // machine
-void AddDiskVerbs(Verbs& verbs);      // disk
+void AddNodeVerbs(Verbs& verbs);      // machine, disk, member
 void AddHoldVerb(Verbs& verbs);       // hold
-void AddMemberVerbs(Verbs& verbs);    // member
-void AddSecurityVerbs(Verbs& verbs);  // secure, credentials
-
-void AddSealingKeyVerbs(Verbs& verbs);
+void AddSecurityVerbs(Verbs& verbs);  // secure, credentials, sealing-key
 
 }  // namespace ballast::client

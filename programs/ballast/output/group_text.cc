@@ -31,19 +31,8 @@ std::string RangesText(const std::set<uint32_t>& numbers) {
   return absl::StrJoin(ranges, ", ");
 }
 
-std::string PhaseText(v1::MigrationInfo::Phase phase) {
-  switch (phase) {
-    case v1::MigrationInfo::PHASE_WAITING:
-      return "waiting";
-    case v1::MigrationInfo::PHASE_COPYING:
-      return "copying";
-    case v1::MigrationInfo::PHASE_CATCHING_UP:
-      return "catching up";
-    case v1::MigrationInfo::PHASE_INSTALLED:
-      return "installed";
-    default:
-      return "unknown";
-  }
+std::string PhaseText(const v1::MigrationInfo& migration) {
+  return EnumText(v1::MigrationInfo::Phase_Name(migration.phase()));
 }
 
 std::string BytesText(const v1::MigrationInfo& migration) {
@@ -122,8 +111,8 @@ std::string ShardText(const v1::ShardExplanation& shard) {
   const uint64_t since = shard.has_moving() ? moving.config_version() : shard.since_version();
   absl::StrAppend(&text, since == 0 ? "" : absl::StrCat(" since configuration ", since), "\n");
   if (shard.has_moving()) {
-    absl::StrAppend(&text, "  on the way from group ", moving.from_group(), ": ",
-                    PhaseText(moving.phase()), ", ", BytesText(moving), "\n");
+    absl::StrAppend(&text, "  on the way from group ", moving.from_group(), ": ", PhaseText(moving),
+                    ", ", BytesText(moving), "\n");
     if (!moving.waiting_for().empty()) {
       absl::StrAppend(&text, "  waiting for: ", PrintableText(moving.waiting_for()), "\n");
     }
@@ -148,7 +137,7 @@ std::string MigrationsText(const v1::ListMigrationsResponse& migrations) {
   for (const v1::MigrationInfo& migration : migrations.migrations()) {
     table.Row({absl::StrCat(migration.shard()), absl::StrCat(migration.config_version()),
                absl::StrCat(migration.from_group()), absl::StrCat(migration.to_group()),
-               PhaseText(migration.phase()), BytesText(migration),
+               PhaseText(migration), BytesText(migration),
                WaitText(static_cast<int64_t>(migration.since_ms())),
                migration.waiting_for().empty() ? "-" : PrintableText(migration.waiting_for())});
   }
@@ -177,7 +166,7 @@ std::string ArrivalText(const ArrivalProgress& progress) {
       std::max_element(progress.under_way.begin(), progress.under_way.end(),
                        [](const auto& a, const auto& b) { return a.phase() < b.phase(); });
   if (furthest != progress.under_way.end()) {
-    absl::StrAppend(&text, "; shard ", furthest->shard(), ": ", PhaseText(furthest->phase()), ", ",
+    absl::StrAppend(&text, "; shard ", furthest->shard(), ": ", PhaseText(*furthest), ", ",
                     BytesText(*furthest));
     if (!furthest->waiting_for().empty()) {
       absl::StrAppend(&text, ", waiting for ", furthest->waiting_for());

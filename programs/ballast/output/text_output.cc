@@ -7,9 +7,12 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "catalog/protocol/version_ids.h"
 #include "client/admin/disk_states.h"
 #include "client/admin/server_names.h"
@@ -136,6 +139,12 @@ std::string Advice(const absl::Status& status) {
 
 }  // namespace
 
+Table Table::Of(std::vector<std::string> cells) {
+  Table table(std::vector(cells.size(), kLeft));
+  table.Row(std::move(cells));
+  return table;
+}
+
 std::string Table::ToString() const {
   std::vector<size_t> widths(columns_.size(), 0);
   for (const auto& row : rows_) {
@@ -159,8 +168,7 @@ std::string Table::ToString() const {
 
 std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts,
                        uint64_t compressed_bytes) {
-  Table table({kLeft, kLeft});
-  table.Row({"key", PrintableKey(object.key())});
+  auto table = Table::Of({"key", PrintableKey(object.key())});
   table.Row({"size",
              absl::StrCat(FormatBytes(object.size_bytes()), " (", object.size_bytes(), " bytes)")});
   table.Row({"generation", absl::StrCat(object.generation())});
@@ -341,8 +349,7 @@ std::string ServersText(const ClusterStatus& status, bool with_removed) {
 }
 
 std::string SettingsText(const v1::Settings& settings) {
-  Table table({kLeft, kLeft});
-  table.Row({"default-replicas", absl::StrCat(settings.default_replicas())});
+  auto table = Table::Of({"default-replicas", absl::StrCat(settings.default_replicas())});
   table.Row({"min-replicas", absl::StrCat(settings.min_replicas())});
   table.Row({"inline-bytes", absl::StrCat(settings.inline_bytes())});
   table.Row({"heartbeat-interval", MillisecondsText(settings.heartbeat_interval_ms())});
@@ -373,6 +380,11 @@ std::string WaitText(int64_t ms) { return absl::FormatDuration(absl::Seconds((ms
 
 std::string EtaText(int64_t eta_ms) {
   return eta_ms < 0 ? std::string("ETA unknown") : absl::StrCat("ETA ", WaitText(eta_ms));
+}
+
+std::string EnumText(absl::string_view name) {
+  if (name.empty() || absl::EndsWith(name, "_UNSPECIFIED")) return "unknown";
+  return absl::StrReplaceAll(absl::AsciiStrToLower(name.substr(name.find('_') + 1)), {{"_", " "}});
 }
 
 std::string NameOr(const std::string& name, const std::string& id) {

@@ -28,6 +28,8 @@ class Table {
  public:
   enum class Align { kLeft, kRight };
   explicit Table(std::vector<Align> columns) : columns_(std::move(columns)) {}
+  // With this first row, and every column to the left.
+  static Table Of(std::vector<std::string> cells);
   void Row(std::vector<std::string> cells) { rows_.push_back(std::move(cells)); }
   std::string ToString() const;
 
@@ -58,6 +60,8 @@ std::string TimeText(uint64_t unix_ms);
 // "1m30s", and "ETA 1m30s" or that it is not known.
 std::string WaitText(int64_t ms);
 std::string EtaText(int64_t eta_ms);
+// "catching up" for PHASE_CATCHING_UP; "unknown" for no name, and for an unspecified value.
+std::string EnumText(absl::string_view name);
 // `name`, or `id` where there is none.
 std::string NameOr(const std::string& name, const std::string& id);
 // One line: how far rebalancing is.

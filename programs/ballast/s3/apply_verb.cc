@@ -56,7 +56,7 @@ absl::Status PrintReport(const client::Command& command, const Report& report, b
   for (const auto& [id, secret] : generated)
     absl::StrAppend(&text, "secret of ", PrintableKey(id), ": ", secret, "  (shown this once)\n");
   absl::StrAppend(&text, dry_run ? "dry run, nothing was changed: " : "", Summary(report), "\n");
-  return client::PrintEither(command, json.dump(), text);
+  return PrintEither(command, json.dump(), text);
 }
 
 // For a shell without a master key: a server sets default encryption, because only it has one.
@@ -92,20 +92,13 @@ absl::StatusOr<std::string> SecretKeyOfRing(client::Command& command) {
   return ring.has_master_key() ? key : "";
 }
 
-AdminCall AdminOf(client::Command& command) {
-  return [&command](const admin::Message& request, admin::Message& response) {
-    return command.CallInto(request, response);
-  };
-}
-
 // For the access keys that are new, and whose optional secret is not set.
 absl::StatusOr<Secrets> GenerateSecrets(client::Command& command, Document& document) {
   Secrets generated;
   const auto fill = [&](const char* kind, const std::string& id, auto& entry) -> absl::Status {
     if (!document.unset_secrets.contains({kind, id})) return absl::OkStatus();
-    api::GetKeyRequest request;
-    request.set_id(id);
-    absl::Status found = command.Call<api::AccessKey>(request).status();
+    absl::Status found =
+        command.Call<api::AccessKey>(client::RequestFor<api::GetKeyRequest>(id)).status();
     if (!absl::IsNotFound(found)) return found;
     entry.set_secret(generated[id] =
                          absl::WebSafeBase64Escape(security::RandomBytes(kGeneratedSecretBytes)));
@@ -131,7 +124,7 @@ absl::Status ApplyFile(client::Command& command, const ApplyFlags& flags) {
     buckets = std::make_unique<KeylessBuckets>(command);
   }
   const bool dry_run = flags.dry_run || flags.checks;
-  const absl::StatusOr<Report> report = Apply(document, *buckets, AdminOf(command), dry_run);
+  const absl::StatusOr<Report> report = Apply(document, *buckets, command.Caller(), dry_run);
   if (!report.ok() && !dry_run && !absl::IsInvalidArgument(report.status())) {
     // A repeated command would find these keys, and show nothing.
     for (const auto& [id, secret] : generated)
@@ -146,7 +139,7 @@ absl::Status RunExport(client::Command& command) {
   const std::unique_ptr<BucketApi> buckets = command.endpoint != nullptr
                                                  ? MakeEndpointBuckets(command)
                                                  : MakeLocalBuckets(*command.client, "");
-  ASSIGN_OR_RETURN(const Exported exported, Export(*buckets, AdminOf(command)));
+  ASSIGN_OR_RETURN(const Exported exported, Export(*buckets, command.Caller()));
   for (const std::string& one : exported.left_out) client::Note("not exported: " + one);
   const std::string text =
       command.options.json ? admin::JsonText(exported.file) + "\n" : YamlOf(exported);
@@ -166,13 +159,13 @@ absl::Status RunApply(client::Command& command, const ApplyFlags& flags) {
 void AddApplyVerb(client::Verbs& verbs) {
   const auto flags = std::make_shared<ApplyFlags>();
   verbs
-      .Add(
-          "apply", "Create and update buckets, users, keys, policies and integrations from a file",
-          [flags](client::Command& command) { return RunApply(command, *flags); },
-          [flags](const std::set<std::string>&) {
-            return flags->key_file == "" ? client::Misuse("--encryption-key-file must not be empty")
-                                         : absl::OkStatus();
-          })
+      .Add("apply", "Create and update buckets, users, keys, policies and integrations from a file",
+           flags, RunApply,
+           [flags](const client::Given&) {
+             return flags->key_file == ""
+                        ? client::Misuse("--encryption-key-file must not be empty")
+                        : absl::OkStatus();
+           })
       .Positional("FILE", &flags->file, "YAML or JSON; - is standard input")
       .Bool("-n,--dry-run", &flags->dry_run, "Check the file and show the changes, but make none")
       .Bool("--check", &flags->checks,

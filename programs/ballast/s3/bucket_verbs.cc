@@ -48,8 +48,7 @@ absl::Status RunBucketCreate(client::Command& command, const BucketFlags& flags)
   request.set_bucket(flags.bucket);
   request.set_object_lock(flags.object_lock);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::CreateBucketResponse>(request));
-  return client::PrintEither(command, response,
-                             absl::StrCat("bucket ", response.bucket(), " is ready\n"));
+  return PrintEither(command, response, absl::StrCat("bucket ", response.bucket(), " is ready\n"));
 }
 
 std::string ForkNotes(const api::ListBucketsResponse& response) {
@@ -73,14 +72,13 @@ absl::Status RunBucketList(client::Command& command) {
                QuotaText(bucket), bucket.versioning(), LockText(bucket),
                bucket.default_encryption() ? "by default" : "on request", UndoText(bucket)});
   }
-  return client::PrintEither(command, response, table.ToString() + ForkNotes(response));
+  return PrintEither(command, response, table.ToString() + ForkNotes(response));
 }
 
-absl::Status RunBucketUsage(client::Command& command, const std::string& name) {
+absl::Status RunBucketUsage(client::Command& command, const BucketFlags& flags) {
   using enum client::Table::Align;
-  api::ListBucketsRequest request;
-  request.set_bucket(name);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListBucketsResponse>(request));
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListBucketsResponse>(
+                                            RequestFor<api::ListBucketsRequest>(flags.bucket)));
   client::Table table({kLeft, kRight, kRight, kRight, kRight, kRight, kRight});
   table.Row(
       {"bucket", "objects", "noncurrent versions", "delete markers", "uploads", "used", "quota"});
@@ -93,26 +91,24 @@ absl::Status RunBucketUsage(client::Command& command, const std::string& name) {
                absl::StrCat(bucket.delete_markers()), both(bucket.uploads(), bucket.upload_bytes()),
                FormatBytes(bucket.used_bytes()), QuotaText(bucket)});
   }
-  return client::PrintEither(command, response, table.ToString() + ForkNotes(response));
+  return PrintEither(command, response, table.ToString() + ForkNotes(response));
 }
 
 absl::Status RunBucketQuota(client::Command& command, const BucketFlags& flags) {
-  api::GetBucketRequest get;
-  get.set_bucket(flags.bucket);
   api::SetQuotaRequest set;
   set.set_bucket(flags.bucket);
   set.set_quota_bytes(flags.quota_bytes.value_or(0));
   ASSIGN_OR_RETURN(const auto bucket, flags.quota_bytes.has_value()
                                           ? command.Call<api::Bucket>(set)
-                                          : command.Call<api::Bucket>(get));
+                                          : command.GetBucket(flags.bucket));
   const bool full = bucket.quota_bytes() != 0 && bucket.used_bytes() >= bucket.quota_bytes();
-  return client::PrintEither(
+  return PrintEither(
       command, bucket,
       absl::StrCat(bucket.name(), ": quota ", QuotaText(bucket), ", used ",
                    FormatBytes(bucket.used_bytes()), full ? "; S3 writes are refused\n" : "\n"));
 }
 
-absl::Status CheckQuota(BucketFlags& flags, const std::set<std::string>& given) {
+absl::Status CheckQuota(BucketFlags& flags, const Given& given) {
   if (flags.bucket.empty()) return client::Misuse("BUCKET: the name is empty");
   if (!given.contains("SIZE")) return absl::OkStatus();
   ASSIGN_OR_RETURN(flags.quota_bytes, admin::ParseQuota(flags.quota));
@@ -120,12 +116,10 @@ absl::Status CheckQuota(BucketFlags& flags, const std::set<std::string>& given) 
 }
 
 absl::Status RunBucketCompression(client::Command& command, const BucketFlags& flags) {
-  api::GetBucketRequest get;
-  get.set_bucket(flags.bucket);
   api::SetBucketCompressionRequest set;
   set.set_bucket(flags.bucket);
   set.set_compression(flags.compression);
-  ASSIGN_OR_RETURN(const auto bucket, flags.compression.empty() ? command.Call<api::Bucket>(get)
+  ASSIGN_OR_RETURN(const auto bucket, flags.compression.empty() ? command.GetBucket(flags.bucket)
                                                                 : command.Call<api::Bucket>(set));
   std::string state = bucket.compression();
   if (state.empty()) {
@@ -135,80 +129,19 @@ absl::Status RunBucketCompression(client::Command& command, const BucketFlags& f
       state += store->compression() == v1::COMPRESSION_ON ? " (on)" : " (off)";
     }
   }
-  return client::PrintEither(
+  return PrintEither(
       command, bucket,
       absl::StrCat(bucket.name(), ": compression ", state,
                    bucket.default_encryption() ? "; encrypted objects are never compressed" : "",
                    "\n"));
 }
 
-absl::Status CheckCompression(const BucketFlags& flags, const std::set<std::string>& given) {
+absl::Status CheckCompression(const BucketFlags& flags, const Given& given) {
   if (flags.bucket.empty()) return client::Misuse("BUCKET: the name is empty");
   return given.contains("MODE") ? ParseCompression(flags.compression).status() : absl::OkStatus();
 }
 
-}  // namespace
-
-std::string ForkText(const api::Fork& fork) {
-  if (fork.has_snapshot()) return absl::StrCat(fork.parent(), " at snapshot ", fork.snapshot());
-  return fork.has_at_unix_ms() ? absl::StrCat(fork.parent(), " at ", XmlDate(fork.at_unix_ms()))
-                               : fork.parent();
-}
-
-std::string QuotaText(const api::Bucket& bucket) {
-  return bucket.quota_bytes() == 0 ? "none" : FormatBytes(bucket.quota_bytes());
-}
-
-std::string UndoText(const api::Bucket& bucket) {
-  if (!bucket.has_undo() || bucket.undo().window_ms() == 0) return "off";
-  const std::string window = UndoWindowText(bucket.undo().window_ms());
-  return absl::StrCat(
-      window, ", back to ",
-      absl::FormatTime(
-          "%Y-%m-%dT%H:%M:%SZ",
-          absl::FromUnixMillis(static_cast<int64_t>(bucket.undo().complete_from_unix_ms()) + 999),
-          absl::UTCTimeZone()),
-      ", holds ", FormatBytes(bucket.undo().deleted_bytes()));
-}
-
-void AddBucketVerbs(client::Verbs& verbs) {
-  const auto flags = std::make_shared<BucketFlags>();
-  verbs.Add("bucket", "Create, show, configure and remove S3 buckets");
-  verbs
-      .Add("bucket create", "Create a private bucket, unless it exists",
-           WithFlags(RunBucketCreate, flags))
-      .Positional("BUCKET", &flags->bucket, "Bucket name")
-      .Bool("--object-lock", &flags->object_lock, "Enable object lock and versioning, permanently")
-      .Footer("Example: ballast bucket create photos");
-  verbs.Add("bucket list", "List the buckets with their size and settings", RunBucketList)
-      .Footer("Example: ballast bucket list");
-  verbs
-      .Add("bucket usage", "Show what objects, versions and incomplete uploads occupy",
-           [flags](client::Command& command) { return RunBucketUsage(command, flags->bucket); })
-      .Positional("BUCKET", &flags->bucket, "Bucket name (default: all buckets)", false)
-      .Footer("Sizes are those of one copy. Example: ballast bucket usage photos");
-  verbs
-      .Add("bucket quota", "Show or set the most that S3 clients may store in a bucket",
-           WithFlags(RunBucketQuota, flags),
-           [flags](const std::set<std::string>& given) { return CheckQuota(*flags, given); })
-      .Positional("BUCKET", &flags->bucket, "Bucket name")
-      .Positional("SIZE", &flags->quota,
-                  "Limit for all versions and incomplete uploads, such as 500GiB, or none", false)
-      .Footer("A change takes effect within a second. Example: ballast bucket quota photos 500GiB");
-  verbs
-      .Add("bucket compression", "Show or set whether a bucket's new objects are compressed",
-           WithFlags(RunBucketCompression, flags),
-           [flags](const std::set<std::string>& given) { return CheckCompression(*flags, given); })
-      .Positional("BUCKET", &flags->bucket, "Bucket name")
-      .Positional("MODE", &flags->compression,
-                  "on, off, or default to follow 'ballast settings --compression'", false)
-      .Footer("Stored objects do not change. Example: ballast bucket compression logs on");
-  client::AddBucketClassVerb(verbs);
-}
-
 // `bucket limit` and `user limit`.
-
-namespace {
 
 struct LimitFlags {
   std::string name;
@@ -230,31 +163,16 @@ absl::Status ParseLimitFlags(LimitFlags& flags) {
 }
 
 template <typename Subject, typename Get, typename Set>
-absl::Status ShowOrSetLimits(client::Command& command, const LimitFlags& flags, const Get& get,
-                             Set& set) {
+absl::Status RunLimit(client::Command& command, const LimitFlags& flags) {
+  const auto get = RequestFor<Get>(flags.name);
+  auto set = RequestFor<Set>(flags.name);
   *set.mutable_limits() = flags.change;
   const bool changes = flags.requests.has_value() || flags.bandwidth.has_value();
   ASSIGN_OR_RETURN(const Subject subject,
                    changes ? command.Call<Subject>(set) : command.Call<Subject>(get));
-  return client::PrintEither(
+  return PrintEither(
       command, subject,
       absl::StrCat("limits of ", subject.name(), ": ", admin::LimitsText(subject.limits()), "\n"));
-}
-
-absl::Status RunBucketLimit(client::Command& command, const LimitFlags& flags) {
-  api::GetBucketRequest get;
-  get.set_bucket(flags.name);
-  api::SetBucketLimitsRequest set;
-  set.set_bucket(flags.name);
-  return ShowOrSetLimits<api::Bucket>(command, flags, get, set);
-}
-
-absl::Status RunUserLimit(client::Command& command, const LimitFlags& flags) {
-  api::GetUserRequest get;
-  get.set_name(flags.name);
-  api::SetUserLimitsRequest set;
-  set.set_name(flags.name);
-  return ShowOrSetLimits<api::User>(command, flags, get, set);
 }
 
 void AddLimitVerb(client::Verbs& verbs, const std::string& noun, const std::string& placeholder,
@@ -263,9 +181,8 @@ void AddLimitVerb(client::Verbs& verbs, const std::string& noun, const std::stri
   const auto flags = std::make_shared<LimitFlags>();
   verbs
       .Add(noun + " limit",
-           absl::StrCat("Show or set the request and bandwidth limits of a ", noun),
-           WithFlags(run, flags),
-           [flags](const std::set<std::string>&) { return ParseLimitFlags(*flags); })
+           absl::StrCat("Show or set the request and bandwidth limits of a ", noun), flags, run,
+           ParseLimitFlags)
       .Positional(placeholder, &flags->name, "The " + noun)
       .NoEnvironment()
       .String("--requests", &flags->requests, "Requests per second at each endpoint, or none")
@@ -274,15 +191,6 @@ void AddLimitVerb(client::Verbs& verbs, const std::string& noun, const std::stri
       .Footer(absl::StrCat("Requests over a limit are delayed. Example: ballast ", noun, " limit ",
                            example, " --requests 100 --bandwidth 50MiB"));
 }
-
-}  // namespace
-
-void AddLimitVerbs(client::Verbs& verbs) {
-  AddLimitVerb(verbs, "bucket", "BUCKET", "photos", RunBucketLimit);
-  AddLimitVerb(verbs, "user", "NAME", "alice", RunUserLimit);
-}
-
-namespace {
 
 std::string ClockEffectsText(const api::ClockState& state) {
   std::string text;
@@ -328,21 +236,81 @@ absl::Status RunClock(client::Command& command, bool confirm) {
   ASSIGN_OR_RETURN(const auto state, confirm
                                          ? command.Call<api::ClockState>(request)
                                          : command.Call<api::ClockState>(api::GetClockRequest()));
-  return client::PrintEither(command, state, ClockStateText(state, confirm));
+  return PrintEither(command, state, ClockStateText(state, confirm));
 }
-
-}  // namespace
 
 void AddClockVerb(client::Verbs& verbs) {
   const auto confirm = std::make_shared<bool>(false);
   verbs
       .Add("clock", "Show or end a delay of expiry after downtime or a change of the clock",
-           WithFlags(RunClock, confirm))
+           confirm, RunClock)
       .Bool("--confirm", confirm.get(),
             "Declare that the clock is and was correct; this can delete objects and end locks "
             "whose date has passed")
       .Environment("")
       .Footer("Without --confirm, it shows what that would do.\nExample: ballast clock --confirm");
+}
+
+}  // namespace
+
+std::string ForkText(const api::Fork& fork) {
+  if (fork.has_snapshot()) return absl::StrCat(fork.parent(), " at snapshot ", fork.snapshot());
+  return fork.has_at_unix_ms() ? absl::StrCat(fork.parent(), " at ", XmlDate(fork.at_unix_ms()))
+                               : fork.parent();
+}
+
+std::string QuotaText(const api::Bucket& bucket) {
+  return bucket.quota_bytes() == 0 ? "none" : FormatBytes(bucket.quota_bytes());
+}
+
+std::string UndoText(const api::Bucket& bucket) {
+  if (!bucket.has_undo() || bucket.undo().window_ms() == 0) return "off";
+  const std::string window = UndoWindowText(bucket.undo().window_ms());
+  return absl::StrCat(
+      window, ", back to ",
+      absl::FormatTime(
+          "%Y-%m-%dT%H:%M:%SZ",
+          absl::FromUnixMillis(static_cast<int64_t>(bucket.undo().complete_from_unix_ms()) + 999),
+          absl::UTCTimeZone()),
+      ", holds ", FormatBytes(bucket.undo().deleted_bytes()));
+}
+
+void AddLimitVerbs(client::Verbs& verbs) {
+  AddLimitVerb(verbs, "bucket", "BUCKET", "photos",
+               RunLimit<api::Bucket, api::GetBucketRequest, api::SetBucketLimitsRequest>);
+  AddLimitVerb(verbs, "user", "NAME", "alice",
+               RunLimit<api::User, api::GetUserRequest, api::SetUserLimitsRequest>);
+}
+
+void AddBucketVerbs(client::Verbs& verbs) {
+  const auto flags = std::make_shared<BucketFlags>();
+  verbs.Add("bucket", "Create, show, configure and remove S3 buckets");
+  verbs.Add("bucket create", "Create a private bucket, unless it exists", flags, RunBucketCreate)
+      .Positional("BUCKET", &flags->bucket, "Bucket name")
+      .Bool("--object-lock", &flags->object_lock, "Enable object lock and versioning, permanently")
+      .Footer("Example: ballast bucket create photos");
+  verbs.AddPlain("bucket list", "List the buckets with their size and settings", RunBucketList);
+  verbs
+      .Add("bucket usage", "Show what objects, versions and incomplete uploads occupy", flags,
+           RunBucketUsage)
+      .Positional("BUCKET", &flags->bucket, "Bucket name (default: all buckets)", false)
+      .Footer("Sizes are those of one copy. Example: ballast bucket usage photos");
+  verbs
+      .Add("bucket quota", "Show or set the most that S3 clients may store in a bucket", flags,
+           RunBucketQuota, CheckQuota)
+      .Positional("BUCKET", &flags->bucket, "Bucket name")
+      .Positional("SIZE", &flags->quota,
+                  "Limit for all versions and incomplete uploads, such as 500GiB, or none", false)
+      .Footer("A change takes effect within a second. Example: ballast bucket quota photos 500GiB");
+  verbs
+      .Add("bucket compression", "Show or set whether a bucket's new objects are compressed", flags,
+           RunBucketCompression, CheckCompression)
+      .Positional("BUCKET", &flags->bucket, "Bucket name")
+      .Positional("MODE", &flags->compression,
+                  "on, off, or default to follow 'ballast settings --compression'", false)
+      .Footer("Stored objects do not change. Example: ballast bucket compression logs on");
+  client::AddBucketClassVerb(verbs);
+  AddClockVerb(verbs);
 }
 
 }  // namespace ballast::s3

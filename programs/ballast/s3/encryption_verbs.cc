@@ -84,7 +84,7 @@ absl::Status PrintKeyRing(client::Command& command, const api::KeyRing& ring,
   }
   if (!ring.has_master_key()) text = "no key ring yet; the first use of SSE-S3 creates it\n";
   for (const auto& key : named.keys()) text += KmsKeyLine(key);
-  return client::PrintEither(command, ring, text);
+  return PrintEither(command, ring, text);
 }
 
 absl::Status RunEncryptionStatus(client::Command& command, const EncryptionFlags& flags) {
@@ -114,15 +114,14 @@ absl::Status RunEncryptionRotate(client::Command& command, const EncryptionFlags
 absl::Status RunEncryptionCreateKey(client::Command& command) {
   api::CreateKmsKeyRequest request;
   request.set_name(command.options.key);
-  ASSIGN_OR_RETURN(const auto created, command.Call<api::CreateKmsKeyResponse>(request));
-  return client::PrintEither(command, created, absl::StrCat("created key ", request.name(), "\n"));
+  return command.CallAndPrint(request, absl::StrCat("created key ", request.name(), "\n"));
 }
 
 }  // namespace
 
 void AddEncryptionVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<EncryptionFlags>();
-  const auto check = [flags](const std::set<std::string>&) {
+  const auto check = [flags](const Given&) {
     return flags->key_file == "" ? client::Misuse("--encryption-key-file must not be empty")
                                  : absl::OkStatus();
   };
@@ -141,14 +140,14 @@ void AddEncryptionVerbs(client::Verbs& verbs) {
       .Positional("NAME", &verbs.options.key, "Key name")
       .Footer("Example: ballast encryption create-key invoices");
   verbs
-      .Add("encryption status", "Show the key ring, and verify that the master key opens it",
-           WithFlags(RunEncryptionStatus, flags), check)
+      .Add("encryption status", "Show the key ring, and verify that the master key opens it", flags,
+           RunEncryptionStatus, check)
       .String("--encryption-key-file", &flags->key_file, "Key file to verify")
       .Footer("Example: ballast encryption status");
   verbs
       .Add("encryption rotate",
-           "Add a key for new objects and wrap the key ring anew; objects are not rewritten",
-           WithFlags(RunEncryptionRotate, flags), check)
+           "Add a key for new objects and wrap the key ring anew; objects are not rewritten", flags,
+           RunEncryptionRotate, check)
       .String("--encryption-key-file", &flags->key_file,
               "File with the new master key on its first line, and the current master key, if "
               "there is one, below it")

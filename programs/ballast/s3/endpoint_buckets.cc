@@ -80,12 +80,8 @@ class EndpointBuckets final : public BucketApi {
 
 }  // namespace
 
-std::unique_ptr<BucketApi> MakeEndpointBuckets(const client::Command& command) {
-  return std::make_unique<EndpointBuckets>(command, /*keeps_scope=*/false);
-}
-
-std::unique_ptr<BucketApi> MakeEndpointBucketEditor(const client::Command& command) {
-  return std::make_unique<EndpointBuckets>(command, /*keeps_scope=*/true);
+std::unique_ptr<BucketApi> MakeEndpointBuckets(const client::Command& command, bool keeps_scope) {
+  return std::make_unique<EndpointBuckets>(command, keeps_scope);
 }
 
 }  // namespace ballast::apply

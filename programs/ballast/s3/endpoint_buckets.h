@@ -9,9 +9,8 @@
 namespace ballast::apply {
 
 // Sends signed S3 requests. Requires: `command` has an endpoint, and outlives the result.
-std::unique_ptr<BucketApi> MakeEndpointBuckets(const client::Command& command);
-
-// The same, but a policy that replaces another keeps its scope, with a note if that is anonymous requests.
-std::unique_ptr<BucketApi> MakeEndpointBucketEditor(const client::Command& command);
+// With `keeps_scope`, a policy that replaces another keeps its scope, with a note if that is anonymous requests.
+std::unique_ptr<BucketApi> MakeEndpointBuckets(const client::Command& command,
+                                               bool keeps_scope = false);
 
 }  // namespace ballast::apply

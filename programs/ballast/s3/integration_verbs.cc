@@ -75,7 +75,7 @@ absl::Status RunIntegrationAdd(client::Command& command, const IntegrationFlags&
   ASSIGN_OR_RETURN(const auto response, command.Call<api::PutIntegrationResponse>(request));
   const api::Integration& one = response.integration();
   const char* const outcome = response.changed_keys().empty() ? "unchanged: " : "changed ";
-  return client::PrintEither(
+  return PrintEither(
       command, response,
       absl::StrCat(VerifiedText(response.verified()), response.created() ? "added " : outcome,
                    one.entry(), one.arn().empty() ? "" : "; buckets name it ", one.arn(), "\n"));
@@ -88,7 +88,7 @@ absl::Status RunIntegrationTest(client::Command& command, const IntegrationFlags
   request.set_replace(flags.replace);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::TestIntegrationResponse>(request));
   command.failed = !response.ok();
-  return client::PrintEither(
+  return PrintEither(
       command, response,
       absl::StrCat(VerifiedText(response.verified()), "the test from ", response.tested_from(),
                    response.ok() ? " passed" : " FAILED: ", response.problem(), "\n"));
@@ -124,7 +124,7 @@ absl::Status RunIntegrationList(client::Command& command) {
   std::string text;
   for (const api::Integration& one : response.integrations()) text += IntegrationText(one);
   if (text.empty()) text = "no integrations; see 'ballast integration add --help'\n";
-  return client::PrintEither(command, response, text);
+  return PrintEither(command, response, text);
 }
 
 absl::Status RunIntegrationRemove(client::Command& command, const IntegrationFlags& flags) {
@@ -132,7 +132,7 @@ absl::Status RunIntegrationRemove(client::Command& command, const IntegrationFla
   request.set_entry(flags.entry);
   request.set_force(flags.force);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveIntegrationResponse>(request));
-  return client::PrintEither(command, response, absl::StrCat("removed ", response.removed(), "\n"));
+  return PrintEither(command, response, absl::StrCat("removed ", response.removed(), "\n"));
 }
 
 constexpr char kEntryHelp[] = "KIND or KIND:NAME, such as notify_kafka:events";
@@ -158,36 +158,6 @@ FlagSet& AddIntegrationValueFlags(FlagSet& set, IntegrationFlags& flags) {
       .Bool("--replace", &flags.replace, "Reset the omitted keys, except for secrets");
 }
 
-}  // namespace
-
-void AddIntegrationVerbs(client::Verbs& verbs) {
-  const auto flags = std::make_shared<IntegrationFlags>();
-  verbs.Add("integration", "Connect Vault, LDAP, Kafka, AMQP and webhooks");
-  AddIntegrationValueFlags(verbs.Add("integration add", "Test an integration, and add or change it",
-                                     WithFlags(RunIntegrationAdd, flags)),
-                           *flags)
-      .Bool("--skip-test", &flags->skip_test, "Do not test the connection")
-      .Bool("--force", &flags->force,
-            "Change it even if objects or events depend on the old settings")
-      .Footer(kIntegrationAddFooter);
-  verbs.Add("integration list", "List the integrations with their health", RunIntegrationList)
-      .Footer("Example: ballast integration list");
-  AddIntegrationValueFlags(verbs.Add("integration test", "Test the connection from a server",
-                                     WithFlags(RunIntegrationTest, flags)),
-                           *flags)
-      .Footer("It stores nothing.\n\nExample: ballast integration test identity_ldap");
-  verbs
-      .Add("integration remove", "Remove an integration that is not in use",
-           WithFlags(RunIntegrationRemove, flags))
-      .Positional("ENTRY", &flags->entry, kEntryHelp)
-      .Bool("--force", &flags->force,
-            "Remove it even if objects become unreadable or events are discarded")
-      .Environment("")
-      .Footer("Example: ballast integration remove notify_kafka:events");
-}
-
-namespace {
-
 struct WebhookFlags {
   std::string name;
   std::string url;
@@ -211,7 +181,7 @@ absl::Status RunWebhookAdd(client::Command& command, const WebhookFlags& flags) 
     ASSIGN_OR_RETURN(*request.mutable_authorities(), ReadFlagFile("--ca-file", *flags.ca_file));
   }
   ASSIGN_OR_RETURN(const auto response, command.Call<api::AddWebhookResponse>(request));
-  return client::PrintEither(command, response, response.arn() + "\n");
+  return PrintEither(command, response, response.arn() + "\n");
 }
 
 std::string DescribeBacklog(const api::Webhook& use) {
@@ -247,7 +217,7 @@ absl::Status RunWebhookList(client::Command& command) {
                       ListedDate(webhook.last_dropped_unix_ms()), "\n");
     }
   }
-  return client::PrintEither(command, response, text);
+  return PrintEither(command, response, text);
 }
 
 // A caller may have the right to remove a target but not to list it.
@@ -268,21 +238,18 @@ absl::Status RunWebhookRemove(client::Command& command, const WebhookFlags& flag
   const std::string buckets = is_broker && flags.force ? BucketsOfTarget(command, flags.name) : "";
   ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveWebhookResponse>(request));
   if (!buckets.empty()) client::Note("removed its rules from: " + buckets);
-  return client::PrintEither(
-      command, response,
-      absl::StrCat(is_broker ? "removed broker " : "removed webhook ", flags.name, "; ",
-                   response.discarded_events(), " event(s) discarded\n"));
+  return PrintEither(command, response,
+                     absl::StrCat(is_broker ? "removed broker " : "removed webhook ", flags.name,
+                                  "; ", response.discarded_events(), " event(s) discarded\n"));
 }
-
-}  // namespace
 
 void AddWebhookVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<WebhookFlags>();
   verbs.Add("webhook", "Add, list and remove the receivers of bucket notifications");
   verbs
-      .Add("webhook add", "Add a receiver, and print the ARN by which buckets name it",
-           WithFlags(RunWebhookAdd, flags),
-           [flags](const std::set<std::string>&) {
+      .Add("webhook add", "Add a receiver, and print the ARN by which buckets name it", flags,
+           RunWebhookAdd,
+           [flags](const Given&) {
              return flags->format == "minio" || flags->format == "aws"
                         ? absl::OkStatus()
                         : client::Misuse("--format must be minio or aws");
@@ -295,18 +262,44 @@ void AddWebhookVerbs(client::Verbs& verbs) {
       .String("--format", &flags->format, "Variant of the event record: minio or aws")
       .Bool("--replace", &flags->replace, "Replace a webhook of this name, and keep its backlog")
       .Footer("Example: ballast webhook add indexer http://localhost:8080/events");
+  verbs.AddPlain("webhook list", "List the webhooks and brokers with their buckets and backlog",
+                 RunWebhookList);
   verbs
-      .Add("webhook list", "List the webhooks and brokers with their buckets and backlog",
-           RunWebhookList)
-      .Footer("Example: ballast webhook list");
-  verbs
-      .Add("webhook remove", "Remove a webhook that has no buckets and no backlog",
-           WithFlags(RunWebhookRemove, flags))
+      .Add("webhook remove", "Remove a webhook that has no buckets and no backlog", flags,
+           RunWebhookRemove)
       .Positional("NAME", &flags->name,
                   "Its name, or kafka:ID or amqp:ID for the rules and backlog of a former broker")
       .Bool("--force", &flags->force, "Remove it although it is in use, and discard its events")
       .Environment("")
       .Footer("Example: ballast webhook remove indexer");
+}
+
+}  // namespace
+
+void AddIntegrationVerbs(client::Verbs& verbs) {
+  const auto flags = std::make_shared<IntegrationFlags>();
+  verbs.Add("integration", "Connect Vault, LDAP, Kafka, AMQP and webhooks");
+  AddIntegrationValueFlags(verbs.Add("integration add", "Test an integration, and add or change it",
+                                     flags, RunIntegrationAdd),
+                           *flags)
+      .Bool("--skip-test", &flags->skip_test, "Do not test the connection")
+      .Bool("--force", &flags->force,
+            "Change it even if objects or events depend on the old settings")
+      .Footer(kIntegrationAddFooter);
+  verbs.AddPlain("integration list", "List the integrations with their health", RunIntegrationList);
+  AddIntegrationValueFlags(
+      verbs.Add("integration test", "Test the connection from a server", flags, RunIntegrationTest),
+      *flags)
+      .Footer("It stores nothing.\n\nExample: ballast integration test identity_ldap");
+  verbs
+      .Add("integration remove", "Remove an integration that is not in use", flags,
+           RunIntegrationRemove)
+      .Positional("ENTRY", &flags->entry, kEntryHelp)
+      .Bool("--force", &flags->force,
+            "Remove it even if objects become unreadable or events are discarded")
+      .Environment("")
+      .Footer("Example: ballast integration remove notify_kafka:events");
+  AddWebhookVerbs(verbs);
 }
 
 }  // namespace ballast::s3

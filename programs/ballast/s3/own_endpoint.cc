@@ -89,7 +89,7 @@ absl::Status RunPresign(client::Command& command, const PresignFlags& flags) {
                                         .session_token = store.session_token});
   const admin::Json json = {{"url", url},
                             {"expires_unix_ms", absl::ToUnixMillis(now + flags.lifetime)}};
-  return client::PrintEither(command, admin::JsonText(json), url + "\n");
+  return PrintEither(command, admin::JsonText(json), url + "\n");
 }
 
 absl::Status RunCertificate(client::Command& command) {
@@ -111,7 +111,7 @@ absl::Status RunCertificate(client::Command& command) {
         authorities += next.authority;
     }
   }
-  return client::PrintEither(command, admin::JsonText({{"authority", authorities}}), authorities);
+  return PrintEither(command, admin::JsonText({{"authority", authorities}}), authorities);
 }
 
 }  // namespace
@@ -152,12 +152,9 @@ absl::Status StartSession(client::Client& client, absl::Duration lifetime,
 void AddLinkVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<PresignFlags>();
   verbs
-      .Add(
-          "presign", "Print a link with which anybody can download or upload one object",
-          [flags](client::Command& command) { return RunPresign(command, *flags); },
-          [flags, &cli = verbs.options](const std::set<std::string>&) {
-            return CheckPresign(*flags, cli);
-          })
+      .Add("presign", "Print a link with which anybody can download or upload one object", flags,
+           RunPresign,
+           [flags, &cli = verbs.options](const Given&) { return CheckPresign(*flags, cli); })
       .Positional("KEY", &verbs.options.key, "Object key")
       .String("--url", &flags->url,
               "URL at which the link's users reach the store (default: the endpoint's own)")

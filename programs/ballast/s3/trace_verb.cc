@@ -209,12 +209,9 @@ void AddTraceVerb(client::Verbs& verbs) {
   const auto arguments = std::make_shared<TraceArguments>();
   arguments->store.name = "endpoint";
   verbs
-      .Add(
-          "trace", "Show S3 and console requests as they finish, until Ctrl-C",
-          [arguments](client::Command& command) { return RunTrace(command, *arguments); },
-          [arguments, &cli = verbs.options](const std::set<std::string>&) {
-            return CheckTrace(*arguments, cli);
-          })
+      .Add("trace", "Show S3 and console requests as they finish, until Ctrl-C", arguments,
+           RunTrace,
+           [arguments, &cli = verbs.options](const Given&) { return CheckTrace(*arguments, cli); })
       .Positionals("URL", &arguments->urls,
                    "S3 endpoints to follow (default: --endpoint, or every machine of the cluster)",
                    /*required=*/false)

@@ -68,9 +68,7 @@ struct UndoFlags {
 absl::Status RunBucketUndo(client::Command& command, const UndoFlags& flags) {
   api::UndoState undo;
   if (flags.window.empty()) {
-    api::GetBucketRequest get;
-    get.set_bucket(flags.target);
-    ASSIGN_OR_RETURN(const auto bucket, command.Call<api::Bucket>(get));
+    ASSIGN_OR_RETURN(const auto bucket, command.GetBucket(flags.target));
     if (!bucket.has_undo()) {
       return absl::FailedPreconditionError("undo needs feature level 9");
     }
@@ -81,7 +79,7 @@ absl::Status RunBucketUndo(client::Command& command, const UndoFlags& flags) {
     set.set_window(flags.window);
     ASSIGN_OR_RETURN(undo, command.Call<api::UndoState>(set));
   }
-  return client::PrintEither(
+  return PrintEither(
       command, undo,
       absl::StrCat(flags.target, ": undo window ", UndoWindowText(undo.window_ms()),
                    undo.is_default() ? " (default)" : "",
@@ -94,11 +92,9 @@ absl::Status RunBucketUndo(client::Command& command, const UndoFlags& flags) {
 }
 
 absl::Status PrintDeletedBuckets(client::Command& command, const UndoFlags& flags) {
-  using enum client::Table::Align;
   ASSIGN_OR_RETURN(auto response,
                    command.Call<api::ListDeletedBucketsResponse>(api::ListDeletedBucketsRequest()));
-  client::Table table({kLeft, kLeft, kLeft, kLeft, kLeft, kLeft});
-  table.Row({"bucket", "id", "owner", "deleted", "kept until"});
+  auto table = client::Table::Of({"bucket", "id", "owner", "deleted", "kept until"});
   api::ListDeletedBucketsResponse shown;
   for (const api::DeletedBucket& bucket : response.buckets()) {
     if (bucket.deleted_unix_ms() < flags.since_unix_ms) continue;
@@ -108,11 +104,10 @@ absl::Status PrintDeletedBuckets(client::Command& command, const UndoFlags& flag
                                               : XmlDate(bucket.expires_unix_ms()),
                             bucket.name_taken() ? "  name taken" : "")});
   }
-  return client::PrintEither(
-      command, shown,
-      shown.buckets().empty()
-          ? "no deleted buckets; 'ballast deleted BUCKET' lists deleted objects\n"
-          : table.ToString());
+  return PrintEither(command, shown,
+                     shown.buckets().empty()
+                         ? "no deleted buckets; 'ballast deleted BUCKET' lists deleted objects\n"
+                         : table.ToString());
 }
 
 absl::Status RunDeleted(client::Command& command, const UndoFlags& flags) {
@@ -129,7 +124,7 @@ absl::Status RunDeleted(client::Command& command, const UndoFlags& flags) {
                                                     "cause", "id (per key)", "size")));
     }
     for (const api::DeletedObject& object : page.objects()) {
-      RETURN_IF_ERROR(client::PrintEither(
+      RETURN_IF_ERROR(PrintEither(
           command, object,
           absl::StrFormat("%s  %-8s  %s  %10s  %s%s\n", XmlDate(object.removed_unix_ms()),
                           object.cause(), object.id(), FormatBytes(object.size_bytes()),
@@ -143,7 +138,7 @@ absl::Status RunDeleted(client::Command& command, const UndoFlags& flags) {
 absl::Status PrintUndeleted(client::Command& command, const api::UndeleteResponse::Change& change) {
   if (change.has_error()) return PrintKeyFailure(command, "undelete", change.key(), change.error());
   const std::string key = PrintableKey(change.key());
-  return client::PrintEither(
+  return PrintEither(
       command, change,
       change.action() == "skip"
           ? absl::StrCat("skip     ", key, "  has another object now\n")
@@ -155,16 +150,15 @@ absl::Status PrintUndeleteEvent(client::Command& command, const UndoFlags& flags
                                 const api::UndeleteResponse& response) {
   if (response.has_change()) return PrintUndeleted(command, response.change());
   if (response.has_bucket()) {
-    return client::PrintEither(
-        command, response,
-        absl::StrCat("restore  bucket ", response.bucket().name(), ", deleted at ",
-                     XmlDate(response.bucket().deleted_unix_ms()), "\n"));
+    return PrintEither(command, response,
+                       absl::StrCat("restore  bucket ", response.bucket().name(), ", deleted at ",
+                                    XmlDate(response.bucket().deleted_unix_ms()), "\n"));
   }
   if (response.has_result()) {
     const api::UndeleteResponse::Totals& totals = response.result();
     admin::Json json = {{"dry_run", flags.dry_run}};
     json.update(admin::ToJson(totals));
-    return client::PrintEither(
+    return PrintEither(
         command, admin::JsonText(json),
         absl::StrCat(flags.dry_run ? "dry run: " : "", totals.restored(), " restored (",
                      FormatBytes(totals.restored_bytes()), "), ", totals.skipped(), " skipped, ",
@@ -172,10 +166,10 @@ absl::Status PrintUndeleteEvent(client::Command& command, const UndoFlags& flags
   }
   if (response.has_warning()) {
     client::Note(absl::StrCat("warning: ", response.warning()));
-  } else if (!command.options.quiet && !command.options.json) {
-    client::Note(absl::StrCat(response.progress().examined(), " keys examined, ",
-                              FormatBytes(response.progress().restored_bytes()),
-                              flags.dry_run ? " to restore" : " restored"));
+  } else {
+    command.Inform(absl::StrCat(response.progress().examined(), " keys examined, ",
+                                FormatBytes(response.progress().restored_bytes()),
+                                flags.dry_run ? " to restore" : " restored"));
   }
   return absl::OkStatus();
 }
@@ -196,11 +190,10 @@ absl::Status RunUndelete(client::Command& command, const UndoFlags& flags) {
       command.Follow<api::UndeleteResponse>(request, [&](const api::UndeleteResponse& response) {
         return PrintUndeleteEvent(command, flags, response);
       });
-  return absl::IsCancelled(ended) ? absl::CancelledError("interrupted; run it again to continue")
-                                  : ended;
+  return client::IfInterrupted(ended, "interrupted; run it again to continue");
 }
 
-absl::Status CheckUndoFlags(UndoFlags& flags, const std::set<std::string>& given) {
+absl::Status CheckUndoFlags(UndoFlags& flags, const Given& given) {
   flags.target = std::string(absl::StripPrefix(flags.target, client::kS3Scheme));
   if (flags.target.empty() && (given.contains("BUCKET") || given.contains("BUCKET[/PREFIX]") ||
                                given.contains("BUCKET[/KEY]") || given.contains("--bucket-id"))) {
@@ -221,64 +214,6 @@ absl::Status CheckUndoFlags(UndoFlags& flags, const std::set<std::string>& given
   return absl::OkStatus();
 }
 
-}  // namespace
-
-void AddUndoVerbs(client::Verbs& verbs) {
-  const auto flags = std::make_shared<UndoFlags>();
-  const auto check = [flags](const std::set<std::string>& given) {
-    return CheckUndoFlags(*flags, given);
-  };
-  const char* const since_help =
-      "Only what was removed since: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such "
-      "as 10m";
-  const char* const bucket_id_help =
-      "One of the deleted buckets that had this name, or any (default: the latest bucket)";
-  verbs
-      .Add("bucket undo", "Show or set how long deleted and replaced objects can be restored",
-           WithFlags(RunBucketUndo, flags), check)
-      .Positional("BUCKET", &flags->target, "Bucket name")
-      .Positional("WINDOW", &flags->window,
-                  "A duration such as 12h or 7d; 0 erases at once; default follows 'ballast "
-                  "settings --grace'",
-                  false)
-      .Footer(
-          "A shorter window also applies to objects that are already deleted. When the disks fill "
-          "up, the default window ends early. A bucket's own window does not.\n"
-          "Example: ballast bucket undo photos 7d");
-  verbs
-      .Add("deleted", "List the deleted buckets, or the deleted and replaced objects of a bucket",
-           WithFlags(RunDeleted, flags), check)
-      .Positional("BUCKET[/PREFIX]", &flags->target,
-                  "The bucket, or the keys in it that start with PREFIX", false)
-      .NoEnvironment()
-      .String("--since", &flags->since, since_help)
-      .String("--bucket-id", &flags->bucket_id, bucket_id_help)
-      .Footer(
-          "An id is unique only within one key.\nExample: ballast deleted photos/2026/ --since "
-          "10m");
-  verbs
-      .Add("undelete", "Restore deleted objects, or a deleted bucket with its objects",
-           WithFlags(RunUndelete, flags), check)
-      .Positional("BUCKET[/KEY]", &flags->target, "A bucket, a key, or a prefix that ends with /")
-      .NoEnvironment()
-      .Bool("-r,--recursive", &flags->recursive, "Treat KEY as a prefix")
-      .String("--since", &flags->since, since_help)
-      .Bool("--last", &flags->last,
-            "Only undo the last deletion, with all versions (default for a deleted bucket)")
-      .String("--id", &flags->id, "An earlier content of the key, as listed by 'ballast deleted'")
-      .Bool("--overwrite", &flags->overwrite, "Also restore keys that have another object now")
-      .Bool("--expired", &flags->expired, "Also restore what lifecycle rules removed")
-      .Bool("--all-versions", &flags->all_versions,
-            "Restore every version of a key that has lost them all (default: the newest)")
-      .String("--bucket-id", &flags->bucket_id, bucket_id_help)
-      .Bool("-n,--dry-run", &flags->dry_run, "List the changes without making them")
-      .Footer(
-          "After an interruption, run it again.\nExample: ballast undelete photos/2026/ --since "
-          "10m --dry-run");
-}
-
-namespace {
-
 struct RewindFlags {
   std::string target;
   std::string to;
@@ -290,7 +225,7 @@ struct RewindFlags {
 
 absl::Status PrintChange(client::Command& command, const api::RewindResponse::Change& change) {
   if (change.has_error()) return PrintKeyFailure(command, "rewind", change.key(), change.error());
-  return client::PrintEither(
+  return PrintEither(
       command, change,
       absl::StrCat(change.action() == "restore" ? "restore  " : "delete   ",
                    PrintableKey(change.key()),
@@ -306,7 +241,7 @@ absl::Status PrintRewindResult(client::Command& command, const RewindFlags& flag
                       {"dry_run", flags.dry_run}};
   json.update(admin::ToJson(totals));
   json.erase("examined");
-  return client::PrintEither(
+  return PrintEither(
       command, admin::JsonText(json),
       absl::StrCat(flags.dry_run          ? "dry run to "
                    : totals.failed() == 0 ? "rewound to "
@@ -319,9 +254,8 @@ absl::Status PrintRewindResult(client::Command& command, const RewindFlags& flag
 
 // The server refuses a time before the bucket and all its objects. The bucket was as empty when it was created.
 absl::StatusOr<absl::Time> ForcedTime(client::Command& command, const RewindFlags& flags) {
-  api::GetBucketRequest get;
-  get.set_bucket(flags.target.substr(0, flags.target.find('/')));
-  ASSIGN_OR_RETURN(const auto bucket, command.Call<api::Bucket>(get));
+  ASSIGN_OR_RETURN(const auto bucket,
+                   command.GetBucket(flags.target.substr(0, flags.target.find('/'))));
   const absl::Time created = absl::FromUnixMillis(static_cast<int64_t>(bucket.created_unix_ms()));
   if (bucket.versioning() != "enabled" || flags.time >= created) return flags.time;
   api::RewindRequest preview;
@@ -346,23 +280,17 @@ absl::Status RunRewind(client::Command& command, RewindFlags flags) {
       command.Follow<api::RewindResponse>(request, [&](const api::RewindResponse& response) {
         if (response.has_change()) return PrintChange(command, response.change());
         if (response.has_result()) return PrintRewindResult(command, flags, response.result());
-        if (!command.options.quiet && !command.options.json) {
-          client::Note(absl::StrCat(response.progress().examined(), " keys examined, ",
+        command.Inform(absl::StrCat(response.progress().examined(), " keys examined, ",
                                     FormatBytes(response.progress().copied_bytes()),
                                     flags.dry_run ? " to copy" : " copied"));
-        }
         return absl::OkStatus();
       });
-  return absl::IsCancelled(ended)
-             ? absl::CancelledError("interrupted; run it again with the same time to continue")
-             : ended;
+  return client::IfInterrupted(ended, "interrupted; run it again with the same time to continue");
 }
-
-}  // namespace
 
 void AddRewindVerb(client::Verbs& verbs) {
   const auto flags = std::make_shared<RewindFlags>();
-  const auto check = [flags](const std::set<std::string>& given) -> absl::Status {
+  const auto check = [flags](const Given& given) -> absl::Status {
     flags->target = std::string(absl::StripPrefix(flags->target, client::kS3Scheme));
     if (given.contains("--to") == given.contains("--snapshot")) {
       return absl::InvalidArgumentError("either --to or --snapshot is required");
@@ -375,9 +303,7 @@ void AddRewindVerb(client::Verbs& verbs) {
                      ParseRewindTime(flags->to, RealClock().WallNow(), absl::LocalTimeZone()));
     return absl::OkStatus();
   };
-  verbs
-      .Add("rewind", "Restore a bucket to an earlier time or a snapshot",
-           WithFlags(RunRewind, flags), check)
+  verbs.Add("rewind", "Restore a bucket to an earlier time or a snapshot", flags, RunRewind, check)
       .Positional("BUCKET[/PREFIX]", &flags->target,
                   "The bucket, or the keys in it that start with PREFIX")
       .NoEnvironment()
@@ -392,8 +318,6 @@ void AddRewindVerb(client::Verbs& verbs) {
 }
 
 // snapshot, view.
-
-namespace {
 
 struct SnapshotFlags {
   std::string bucket;
@@ -413,17 +337,15 @@ absl::Status RunSnapshotCreate(client::Command& command, const SnapshotFlags& fl
   request.set_bucket(flags.bucket);
   request.set_name(flags.name);
   ASSIGN_OR_RETURN(const auto snapshot, command.Call<api::Snapshot>(request));
-  return client::PrintEither(
-      command, snapshot,
-      absl::StrCat("created snapshot ", snapshot.name(), " of ", snapshot.bucket(),
-                   "; read it as the bucket ", snapshot.view(), "\n"));
+  return PrintEither(command, snapshot,
+                     absl::StrCat("created snapshot ", snapshot.name(), " of ", snapshot.bucket(),
+                                  "; read it as the bucket ", snapshot.view(), "\n"));
 }
 
 absl::Status RunSnapshotList(client::Command& command, const SnapshotFlags& flags) {
   using enum client::Table::Align;
-  api::ListSnapshotsRequest request;
-  request.set_bucket(flags.bucket);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListSnapshotsResponse>(request));
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListSnapshotsResponse>(
+                                            RequestFor<api::ListSnapshotsRequest>(flags.bucket)));
   client::Table table({kLeft, kLeft, kLeft, kRight, kRight, kLeft});
   table.Row({"bucket", "snapshot", "created", "held versions", "held size", "view"});
   for (const api::Snapshot& snapshot : response.snapshots()) {
@@ -431,10 +353,10 @@ absl::Status RunSnapshotList(client::Command& command, const SnapshotFlags& flag
                absl::StrCat(snapshot.held_versions()), FormatBytes(snapshot.held_bytes()),
                snapshot.has_fork() ? "fork " + snapshot.fork() : snapshot.view()});
   }
-  return client::PrintEither(command, response,
-                             response.snapshots().empty()
-                                 ? "no snapshots; see 'ballast snapshot create --help'\n"
-                                 : table.ToString());
+  return PrintEither(command, response,
+                     response.snapshots().empty()
+                         ? "no snapshots; see 'ballast snapshot create --help'\n"
+                         : table.ToString());
 }
 
 absl::Status RunSnapshotRemove(client::Command& command, const SnapshotFlags& flags) {
@@ -442,11 +364,10 @@ absl::Status RunSnapshotRemove(client::Command& command, const SnapshotFlags& fl
   request.set_bucket(flags.bucket);
   request.set_name(flags.name);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveSnapshotResponse>(request));
-  return client::PrintEither(
-      command, response,
-      absl::StrCat("removed snapshot ", response.removed(), " of ", flags.bucket,
-                   response.removed_views().empty() ? "" : ", and its views: ",
-                   absl::StrJoin(response.removed_views(), " "), "\n"));
+  return PrintEither(command, response,
+                     absl::StrCat("removed snapshot ", response.removed(), " of ", flags.bucket,
+                                  response.removed_views().empty() ? "" : ", and its views: ",
+                                  absl::StrJoin(response.removed_views(), " "), "\n"));
 }
 
 absl::Status RunViewAdd(client::Command& command, const SnapshotFlags& flags) {
@@ -459,33 +380,27 @@ absl::Status RunViewAdd(client::Command& command, const SnapshotFlags& flags) {
     request.set_snapshot(flags.snapshot);
   }
   ASSIGN_OR_RETURN(const auto view, command.Call<api::View>(request));
-  return client::PrintEither(command, view,
-                             absl::StrCat("added view ", view.name(), " of ", view.bucket(), " at ",
-                                          MomentText(view), "\n"));
+  return PrintEither(command, view,
+                     absl::StrCat("added view ", view.name(), " of ", view.bucket(), " at ",
+                                  MomentText(view), "\n"));
 }
 
 absl::Status RunViewList(client::Command& command, const SnapshotFlags& flags) {
-  using enum client::Table::Align;
-  api::ListViewsRequest request;
-  request.set_bucket(flags.bucket);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListViewsResponse>(request));
-  client::Table table({kLeft, kLeft, kLeft, kLeft});
-  table.Row({"view", "bucket", "as of", "state"});
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListViewsResponse>(
+                                            RequestFor<api::ListViewsRequest>(flags.bucket)));
+  auto table = client::Table::Of({"view", "bucket", "as of", "state"});
   for (const api::View& view : response.views()) {
     table.Row({view.name(), view.bucket(), MomentText(view), view.orphaned() ? "orphaned" : "ok"});
   }
-  return client::PrintEither(command, response,
-                             response.views().empty()
-                                 ? "no listed views; see 'ballast view add --help'\n"
-                                 : table.ToString());
+  return PrintEither(command, response,
+                     response.views().empty() ? "no listed views; see 'ballast view add --help'\n"
+                                              : table.ToString());
 }
 
 absl::Status RunViewRemove(client::Command& command, const SnapshotFlags& flags) {
-  api::RemoveViewRequest request;
-  request.set_name(flags.name);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveViewResponse>(request));
-  return client::PrintEither(command, response,
-                             absl::StrCat("removed view ", response.removed(), "\n"));
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveViewResponse>(
+                                            RequestFor<api::RemoveViewRequest>(flags.name)));
+  return PrintEither(command, response, absl::StrCat("removed view ", response.removed(), "\n"));
 }
 
 absl::Status CheckViewMoment(SnapshotFlags& flags) {
@@ -506,9 +421,7 @@ absl::Status RunFork(client::Command& command, const SnapshotFlags& flags) {
   if (!flags.at.empty()) request.set_at_unix_ms(absl::ToUnixMillis(flags.time));
   const auto fork = command.Call<api::Fork>(request);
   if (absl::IsFailedPrecondition(fork.status()) && flags.snapshot.empty() && flags.at.empty()) {
-    api::GetBucketRequest get;
-    get.set_bucket(flags.bucket);
-    if (const auto parent = command.Call<api::Bucket>(get);
+    if (const auto parent = command.GetBucket(flags.bucket);
         parent.ok() && parent->versioning() != "enabled") {
       return absl::FailedPreconditionError(absl::StrCat(
           "'", flags.bucket,
@@ -517,38 +430,32 @@ absl::Status RunFork(client::Command& command, const SnapshotFlags& flags) {
     }
   }
   RETURN_IF_ERROR(fork.status());
-  return client::PrintEither(
+  return PrintEither(
       command, *fork,
       absl::StrCat("bucket ", fork->name(), " is a fork of ", ForkText(*fork), "\n"));
 }
 
 absl::Status RunDetach(client::Command& command, const SnapshotFlags& flags) {
-  api::DetachForkRequest request;
-  request.set_bucket(flags.bucket);
-  const absl::Status ended =
-      command.Follow<api::DetachForkResponse>(request, [&](const api::DetachForkResponse& totals) {
+  const absl::Status ended = command.Follow<api::DetachForkResponse>(
+      RequestFor<api::DetachForkRequest>(flags.bucket), [&](const api::DetachForkResponse& totals) {
         const std::string copied = absl::StrCat("copied ", totals.copied_objects(), " object(s), ",
                                                 FormatBytes(totals.copied_bytes()));
         if (totals.done()) {
-          return client::PrintEither(
-              command, totals,
-              absl::StrCat(flags.bucket, " is an ordinary bucket; ", copied, "\n"));
+          return PrintEither(command, totals,
+                             absl::StrCat(flags.bucket, " is an ordinary bucket; ", copied, "\n"));
         }
-        if (!command.options.quiet && !command.options.json) client::Note(copied);
+        command.Inform(copied);
         return absl::OkStatus();
       });
-  return absl::IsCancelled(ended) ? absl::CancelledError("interrupted; run it again to continue")
-                                  : ended;
+  return client::IfInterrupted(ended, "interrupted; run it again to continue");
 }
-
-}  // namespace
 
 void AddSnapshotVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<SnapshotFlags>();
   verbs
       .Add("bucket fork", "Create a writable bucket with the objects of another, without copying",
-           WithFlags(RunFork, flags),
-           [flags](const std::set<std::string>& given) {
+           flags, RunFork,
+           [flags](const Given& given) {
              const bool is_past = given.contains("--at") || given.contains("--snapshot");
              return is_past ? CheckViewMoment(*flags) : absl::OkStatus();
            })
@@ -561,16 +468,16 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
             "Enable versioning for the parent if it lacks it; this cannot be undone")
       .Footer("The fork is private. Example: ballast bucket fork photos trial");
   verbs
-      .Add("bucket detach", "Make a fork an ordinary bucket, by copying what it inherits",
-           WithFlags(RunDetach, flags))
+      .Add("bucket detach", "Make a fork an ordinary bucket, by copying what it inherits", flags,
+           RunDetach)
       .Positional("FORK", &flags->bucket, "Bucket name")
       .Footer("It can be used meanwhile. Example: ballast bucket detach trial");
 
   verbs.Add("snapshot", "Keep the present state of a versioned bucket under a name");
   verbs
-      .Add("snapshot create", "Take a snapshot, whose versions cannot be deleted or expire",
-           WithFlags(RunSnapshotCreate, flags),
-           [flags](const std::set<std::string>& given) {
+      .Add("snapshot create", "Take a snapshot, whose versions cannot be deleted or expire", flags,
+           RunSnapshotCreate,
+           [flags](const Given& given) {
              return given.contains("NAME") ? CheckSnapshotName(flags->name) : absl::OkStatus();
            })
       .Positional("BUCKET", &flags->bucket, "A bucket with versioning enabled")
@@ -581,12 +488,10 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
           "Example: ballast snapshot create photos before-cleanup");
   verbs
       .Add("snapshot list", "List the snapshots, with the noncurrent versions that each holds",
-           WithFlags(RunSnapshotList, flags))
+           flags, RunSnapshotList)
       .Positional("BUCKET", &flags->bucket, "Bucket name (default: all buckets)", false)
       .Footer("Sizes are those of one copy. Example: ballast snapshot list photos");
-  verbs
-      .Add("snapshot remove", "Remove a snapshot and its views",
-           WithFlags(RunSnapshotRemove, flags))
+  verbs.Add("snapshot remove", "Remove a snapshot and its views", flags, RunSnapshotRemove)
       .Positional("BUCKET", &flags->bucket, "Bucket name")
       .Positional("NAME", &flags->name, "Snapshot name")
       .Footer(
@@ -595,9 +500,8 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
 
   verbs.Add("view", "Show an earlier state of a versioned bucket as a read-only bucket");
   verbs
-      .Add("view add", "Add a view that S3 clients find in their list of buckets",
-           WithFlags(RunViewAdd, flags),
-           [flags](const std::set<std::string>&) { return CheckViewMoment(*flags); })
+      .Add("view add", "Add a view that S3 clients find in their list of buckets", flags,
+           RunViewAdd, CheckViewMoment)
       .Positional("NAME", &flags->name, "A bucket name that is not in use")
       .NoEnvironment()
       .String("--of", &flags->bucket, "The bucket to show")
@@ -607,14 +511,67 @@ void AddSnapshotVerbs(client::Verbs& verbs) {
       .Footer(
           "The names BUCKET--at-20261224t180000z and BUCKET--snap-NAME work without this.\n"
           "Example: ballast view add photos-yesterday --of photos --at 1d");
-  verbs.Add("view list", "List the views that were added", WithFlags(RunViewList, flags))
+  verbs.Add("view list", "List the views that were added", flags, RunViewList)
       .Positional("BUCKET", &flags->bucket, "Only the views of this bucket", false)
       .Footer("Example: ballast view list");
-  verbs
-      .Add("view remove", "Remove a view; its bucket and snapshot stay",
-           WithFlags(RunViewRemove, flags))
+  verbs.Add("view remove", "Remove a view; its bucket and snapshot stay", flags, RunViewRemove)
       .Positional("NAME", &flags->name, "View name")
       .Footer("Example: ballast view remove photos-yesterday");
+}
+
+}  // namespace
+
+void AddUndoVerbs(client::Verbs& verbs) {
+  AddSnapshotVerbs(verbs);
+  AddRewindVerb(verbs);
+  const auto flags = std::make_shared<UndoFlags>();
+  const char* const since_help =
+      "Only what was removed since: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such "
+      "as 10m";
+  const char* const bucket_id_help =
+      "One of the deleted buckets that had this name, or any (default: the latest bucket)";
+  verbs
+      .Add("bucket undo", "Show or set how long deleted and replaced objects can be restored",
+           flags, RunBucketUndo, CheckUndoFlags)
+      .Positional("BUCKET", &flags->target, "Bucket name")
+      .Positional("WINDOW", &flags->window,
+                  "A duration such as 12h or 7d; 0 erases at once; default follows 'ballast "
+                  "settings --grace'",
+                  false)
+      .Footer(
+          "A shorter window also applies to objects that are already deleted. When the disks fill "
+          "up, the default window ends early. A bucket's own window does not.\n"
+          "Example: ballast bucket undo photos 7d");
+  verbs
+      .Add("deleted", "List the deleted buckets, or the deleted and replaced objects of a bucket",
+           flags, RunDeleted, CheckUndoFlags)
+      .Positional("BUCKET[/PREFIX]", &flags->target,
+                  "The bucket, or the keys in it that start with PREFIX", false)
+      .NoEnvironment()
+      .String("--since", &flags->since, since_help)
+      .String("--bucket-id", &flags->bucket_id, bucket_id_help)
+      .Footer(
+          "An id is unique only within one key.\nExample: ballast deleted photos/2026/ --since "
+          "10m");
+  verbs
+      .Add("undelete", "Restore deleted objects, or a deleted bucket with its objects", flags,
+           RunUndelete, CheckUndoFlags)
+      .Positional("BUCKET[/KEY]", &flags->target, "A bucket, a key, or a prefix that ends with /")
+      .NoEnvironment()
+      .Bool("-r,--recursive", &flags->recursive, "Treat KEY as a prefix")
+      .String("--since", &flags->since, since_help)
+      .Bool("--last", &flags->last,
+            "Only undo the last deletion, with all versions (default for a deleted bucket)")
+      .String("--id", &flags->id, "An earlier content of the key, as listed by 'ballast deleted'")
+      .Bool("--overwrite", &flags->overwrite, "Also restore keys that have another object now")
+      .Bool("--expired", &flags->expired, "Also restore what lifecycle rules removed")
+      .Bool("--all-versions", &flags->all_versions,
+            "Restore every version of a key that has lost them all (default: the newest)")
+      .String("--bucket-id", &flags->bucket_id, bucket_id_help)
+      .Bool("-n,--dry-run", &flags->dry_run, "List the changes without making them")
+      .Footer(
+          "After an interruption, run it again.\nExample: ballast undelete photos/2026/ --since "
+          "10m --dry-run");
 }
 
 }  // namespace ballast::s3

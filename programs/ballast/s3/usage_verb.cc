@@ -33,7 +33,7 @@ struct UsageFlags {
   api::ReportUsageRequest request;  // set by the check
 };
 
-absl::Status CheckUsageFlags(UsageFlags& flags, const std::set<std::string>& given) {
+absl::Status CheckUsageFlags(UsageFlags& flags, const Given& given) {
   if (flags.csv && given.contains("--json")) return client::Misuse("--csv excludes --json");
   const absl::Time now = RealClock().WallNow();
   const auto parse = [now](const std::string& text, const char* flag) -> absl::StatusOr<uint64_t> {
@@ -124,7 +124,7 @@ absl::Status RunUsage(client::Command& command, const UsageFlags& flags) {
                               " of its records, which cannot be read"));
   }
   return flags.csv ? client::Print(UsageCsv(report, flags.by))
-                   : client::PrintEither(command, report, UsageTable(report, flags.by));
+                   : PrintEither(command, report, UsageTable(report, flags.by));
 }
 
 }  // namespace
@@ -132,9 +132,8 @@ absl::Status RunUsage(client::Command& command, const UsageFlags& flags) {
 void AddUsageVerb(client::Verbs& verbs) {
   const auto flags = std::make_shared<UsageFlags>();
   verbs
-      .Add("usage", "Show requests, traffic and stored bytes by bucket, user, key or tag",
-           WithFlags(RunUsage, flags),
-           [flags](const std::set<std::string>& given) { return CheckUsageFlags(*flags, given); })
+      .Add("usage", "Show requests, traffic and stored bytes by bucket, user, key or tag", flags,
+           RunUsage, CheckUsageFlags)
       .NoEnvironment()
       .String("--by", &flags->by, "What a row is: bucket, user, key or tag")
       .String("--tag", &flags->tag,

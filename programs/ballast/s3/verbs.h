@@ -10,43 +10,32 @@
 #include "absl/strings/string_view.h"
 #include "client/master/retry_loop.h"
 #include "common/cli/text_file.h"
+#include "programs/ballast/command.h"
 #include "programs/ballast/verbs.h"
 
 // The subcommands of `ballast` that work on the records of the S3 endpoint.
 
 namespace ballast::s3 {
 
-// The code of a verb that calls `run` with these flags, and keeps them alive.
-template <typename Run, typename Flags>
-client::VerbCode WithFlags(Run run, std::shared_ptr<Flags> flags) {
-  return [run, flags](client::Command& command) { return run(command, *flags); };
-}
+using client::Given;
+using client::RequestFor;
 
 void AddBucketVerbs(client::Verbs& verbs);
-void AddSnapshotVerbs(client::Verbs& verbs);
-void AddRewindVerb(client::Verbs& verbs);
 // Also below the heading that AddBucketVerbs adds.
 void AddUndoVerbs(client::Verbs& verbs);
 void AddAccessVerbs(client::Verbs& verbs);
 // Below the headings that AddAccessVerbs adds.
 void AddIdentityChangeVerbs(client::Verbs& verbs);
-void AddNamedPolicyVerbs(client::Verbs& verbs);
-void AddUserGroupVerbs(client::Verbs& verbs);
 // Below the headings of AddBucketVerbs and AddAccessVerbs.
 void AddLimitVerbs(client::Verbs& verbs);
 void AddLdapVerbs(client::Verbs& verbs);
-void AddOpenIdVerbs(client::Verbs& verbs);
 void AddIntegrationVerbs(client::Verbs& verbs);
-void AddWebhookVerbs(client::Verbs& verbs);
-void AddStandbyVerbs(client::Verbs& verbs);
-void AddSwitchVerbs(client::Verbs& verbs);
 void AddDestinationVerbs(client::Verbs& verbs);
 void AddReplicateVerbs(client::Verbs& verbs);
 void AddEncryptionVerbs(client::Verbs& verbs);
 void AddImportVerb(client::Verbs& verbs);
+// Below the heading that AddReplicateVerbs adds.
 void AddRestoreCopyVerb(client::Verbs& verbs);
-void AddClockVerb(client::Verbs& verbs);
-void AddConfirmCopyVerb(client::Verbs& verbs);
 // presign and certificate.
 void AddLinkVerbs(client::Verbs& verbs);
 void AddTraceVerb(client::Verbs& verbs);

@@ -39,7 +39,7 @@ struct DestinationFlags {
   bool no_ca_file = false;
   CheckBudget check;
   absl::Duration check_interval = absl::Milliseconds(check.interval_ms);
-  std::set<std::string> given;
+  Given given;
 };
 
 absl::StatusOr<uint64_t> ParseBandwidth(const std::string& text) {
@@ -47,7 +47,8 @@ absl::StatusOr<uint64_t> ParseBandwidth(const std::string& text) {
   return client::ParseSize("--bandwidth", text);
 }
 
-absl::Status CheckDestinationFlags(const DestinationFlags& flags) {
+absl::Status CheckDestinationFlags(DestinationFlags& flags, const Given& given) {
+  flags.given = given;
   if (flags.allow_plaintext && flags.no_plaintext)
     return client::Misuse("give --allow-plaintext or --no-plaintext, not both");
   if (flags.ca_file.has_value() && flags.no_ca_file)
@@ -124,7 +125,7 @@ absl::Status RunDestinationAdd(client::Command& command, const DestinationFlags&
   ASSIGN_OR_RETURN(*request.mutable_settings(), DestinationSettingsOf(flags));
   request.mutable_settings()->set_url(flags.new_url);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::DestinationResponse>(request));
-  return client::PrintEither(command, response, DestinationText(response.destination()));
+  return PrintEither(command, response, DestinationText(response.destination()));
 }
 
 absl::Status RunDestinationSet(client::Command& command, const DestinationFlags& flags) {
@@ -135,7 +136,7 @@ absl::Status RunDestinationSet(client::Command& command, const DestinationFlags&
   if (request.settings().ByteSizeLong() == 0 && !flags.probe)
     return client::Misuse("name a setting to change; see --help");
   ASSIGN_OR_RETURN(const auto response, command.Call<api::DestinationResponse>(request));
-  return client::PrintEither(command, response, DestinationText(response.destination()));
+  return PrintEither(command, response, DestinationText(response.destination()));
 }
 
 absl::Status RunDestinationList(client::Command& command) {
@@ -152,15 +153,12 @@ absl::Status RunDestinationList(client::Command& command) {
                                                     : absl::StrJoin(destination.buckets(), " "),
                     "\n");
   }
-  return client::PrintEither(command, response, text);
+  return PrintEither(command, response, text);
 }
 
 absl::Status RunDestinationRemove(client::Command& command, const DestinationFlags& flags) {
-  api::RemoveDestinationRequest request;
-  request.set_name(flags.name);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveDestinationResponse>(request));
-  return client::PrintEither(command, response,
-                             absl::StrCat("removed destination ", flags.name, "\n"));
+  return command.CallAndPrint(RequestFor<api::RemoveDestinationRequest>(flags.name),
+                              absl::StrCat("removed destination ", flags.name, "\n"));
 }
 
 FlagSet& AddDestinationFlags(FlagSet& set, DestinationFlags& flags, bool is_new) {
@@ -185,31 +183,45 @@ FlagSet& AddDestinationFlags(FlagSet& set, DestinationFlags& flags, bool is_new)
             "destination that cannot encrypt objects");
 }
 
+absl::Status RunConfirmCopy(client::Command& command) {
+  ASSIGN_OR_RETURN(const auto response,
+                   command.Call<api::ConfirmCopyResponse>(api::ConfirmCopyRequest()));
+  return PrintEither(command, response,
+                     response.was_unconfirmed()
+                         ? "confirmed: this store now sends to its destinations and event targets\n"
+                         : "this store needs no confirmation\n");
+}
+
+void AddConfirmCopyVerb(client::Verbs& verbs) {
+  verbs
+      .Add("confirm-copy", "Declare that this copied or restored store replaces its original",
+           RunConfirmCopy)
+      .Footer(
+          "Until then it sends no objects, keys, settings or events. Do not confirm a test of a "
+          "backup.\nExample: ballast confirm-copy");
+}
+
 }  // namespace
 
 void AddDestinationVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<DestinationFlags>();
-  const auto check = [flags](const std::set<std::string>& given) {
-    flags->given = given;
-    return CheckDestinationFlags(*flags);
-  };
   verbs.Add("destination",
             "Add, list, change and remove the stores to which buckets are replicated");
   FlagSet& add =
       verbs
-          .Add("destination add", "Define another S3 store as a destination",
-               WithFlags(RunDestinationAdd, flags), check)
+          .Add("destination add", "Define another S3 store as a destination", flags,
+               RunDestinationAdd, CheckDestinationFlags)
           .Positional("NAME", &flags->name, "1 to 64 letters, digits, hyphens and underscores")
           .Positional("URL", &flags->new_url, "Its S3 endpoint: http[s]://HOST[:PORT]");
   AddDestinationFlags(add, *flags, /*is_new=*/true)
       .Footer(
           "Example: ballast destination add offsite https://s3.example.net --key ID --secret-file "
           "FILE");
-  verbs.Add("destination list", "List the destinations with their buckets", RunDestinationList)
-      .Footer("Example: ballast destination list");
+  verbs.AddPlain("destination list", "List the destinations with their buckets",
+                 RunDestinationList);
   FlagSet& set = verbs
                      .Add("destination set", "Change the address, key or limits of a destination",
-                          WithFlags(RunDestinationSet, flags), check)
+                          flags, RunDestinationSet, CheckDestinationFlags)
                      .Positional("NAME", &flags->name, "Its name")
                      .NoEnvironment()
                      .String("--url", &flags->url, "A new address of the same store");
@@ -219,33 +231,11 @@ void AddDestinationVerbs(client::Verbs& verbs) {
       .Bool("--no-ca-file", &flags->no_ca_file, "Trust the system's certificates again")
       .Footer("Example: ballast destination set offsite --bandwidth 10MiB");
   verbs
-      .Add("destination remove", "Remove a destination that no bucket uses",
-           WithFlags(RunDestinationRemove, flags))
+      .Add("destination remove", "Remove a destination that no bucket uses", flags,
+           RunDestinationRemove)
       .Positional("NAME", &flags->name, "Its name")
       .Footer("Example: ballast destination remove offsite");
-}
-
-namespace {
-
-absl::Status RunConfirmCopy(client::Command& command) {
-  ASSIGN_OR_RETURN(const auto response,
-                   command.Call<api::ConfirmCopyResponse>(api::ConfirmCopyRequest()));
-  return client::PrintEither(
-      command, response,
-      response.was_unconfirmed()
-          ? "confirmed: this store now sends to its destinations and event targets\n"
-          : "this store needs no confirmation\n");
-}
-
-}  // namespace
-
-void AddConfirmCopyVerb(client::Verbs& verbs) {
-  verbs
-      .Add("confirm-copy", "Declare that this copied or restored store replaces its original",
-           RunConfirmCopy)
-      .Footer(
-          "Until then it sends no objects, keys, settings or events. Do not confirm a test of a "
-          "backup.\nExample: ballast confirm-copy");
+  AddConfirmCopyVerb(verbs);
 }
 
 }  // namespace ballast::s3

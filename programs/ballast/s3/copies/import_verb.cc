@@ -115,8 +115,7 @@ absl::Status CheckSource(ImportArguments& arguments) {
 }
 
 // Only --endpoint or a profile, and only without a destination key, also gives the destination's address.
-void WarnOfDefaultDestination(const ImportArguments& arguments,
-                              const std::set<std::string>& given) {
+void WarnOfDefaultDestination(const ImportArguments& arguments, const Given& given) {
   if (arguments.destination_given || (arguments.from_disks && arguments.options.dry_run)) return;
   const bool names_endpoint = given.contains("--endpoint") || given.contains("--profile");
   if (names_endpoint ? arguments.destination.key_id.empty() : !given.contains("--cluster")) return;
@@ -228,16 +227,9 @@ BucketImporter RecordingImporter(const client::Command& command, const std::stri
   };
 }
 
-AdminCall AdminOf(client::Command& command) {
-  if (command.admin == nullptr) return nullptr;
-  return [&command](const admin::Message& request, admin::Message& response) {
-    return command.CallInto(request, response);
-  };
-}
-
 absl::Status PrintReport(client::Command& command, const Report& report) {
   command.failed = !report.complete();
-  return client::PrintEither(command, report.Json(), report.Text());
+  return PrintEither(command, report.Json(), report.Text());
 }
 
 DiskImport DiskImportOf(const client::Command& command, const ImportArguments& arguments) {
@@ -315,17 +307,17 @@ absl::Status ImportFromDisks(client::Command& command, const ImportArguments& ar
   RETURN_IF_ERROR(import.Survey(survey).status());
   const MinioDisks& disks = arguments.disks;
   if (!disks.kms_secret_key.empty() && !arguments.allow_key_on_disks)
-    RETURN_IF_ERROR(CheckDestinationKey(AdminOf(command), import.copies_identities));
+    RETURN_IF_ERROR(CheckDestinationKey(command.Caller(), import.copies_identities));
   if (!command.options.quiet) {
     for (const std::string& line : survey.FailureLines()) client::Note("cannot convert " + line);
   }
   absl::Status refusal;
   if (arguments.options.consume) {
-    RETURN_IF_ERROR(CheckRoomToConsume(import, destination, AdminOf(command)));
+    RETURN_IF_ERROR(CheckRoomToConsume(import, destination, command.Caller()));
     ConsumeOnlyWithRedundancy(command, import, refusal);
   }
   Report report(/*dry_run=*/false);
-  RETURN_IF_ERROR(import.Run(destination, AdminOf(command), report));
+  RETURN_IF_ERROR(import.Run(destination, command.Caller(), report));
   if (!report.complete()) client::Note("keep MinIO's files: they hold data that was not copied");
   if (!refusal.ok())
     client::Note(absl::StrCat("stopped deleting MinIO's files: ", refusal.message()));
@@ -355,7 +347,7 @@ absl::Status ImportSelection(client::Command& command, const ImportArguments& ar
                destination,
                report,
                command.cancel,
-               AdminOf(command),
+               command.Caller(),
                RecordingImporter(command, arguments.source.url)};
   job.origin = OriginOfUrl(job, arguments.source.url);
   if (arguments.copies_identities()) ImportSourceIdentities(job, arguments.source);
@@ -429,14 +421,13 @@ void AddImportVerb(client::Verbs& verbs) {
   source.is_source = true;
   destination.name = "destination";
   destination.url = kDefaultEndpointUrl;
-  FlagSet& flags =
-      verbs.Add("import", "Copy buckets and users from another S3 store or from MinIO's disks",
-                WithFlags(importer::RunImport, arguments),
-                [arguments, &cli = verbs.options](const std::set<std::string>& given) {
-                  arguments->destination_given = given.contains("--destination");
-                  importer::WarnOfDefaultDestination(*arguments, given);
-                  return importer::CheckImport(*arguments, cli);
-                });
+  FlagSet& flags = verbs.Add(
+      "import", "Copy buckets and users from another S3 store or from MinIO's disks", arguments,
+      importer::RunImport, [arguments, &cli = verbs.options](const Given& given) {
+        arguments->destination_given = given.contains("--destination");
+        importer::WarnOfDefaultDestination(*arguments, given);
+        return importer::CheckImport(*arguments, cli);
+      });
   flags
       .Positional("SOURCE", &source.url,
                   "URL of the other store, such as https://minio:9000; with --from-disks, a disk")

@@ -158,7 +158,7 @@ absl::Status RunReplicateAdd(client::Command& command, const ReplicateFlags& fla
   if (flags.all) absl::StrAppend(&text, "all buckets -> ", flags.destination, "\n");
   for (const api::ReplicationTarget& target : response.targets())
     absl::StrAppend(&text, ReplicationTargetText(target));
-  return client::PrintEither(command, response, text);
+  return PrintEither(command, response, text);
 }
 
 absl::Status RunReplicateRemove(client::Command& command, const ReplicateFlags& flags) {
@@ -170,13 +170,12 @@ absl::Status RunReplicateRemove(client::Command& command, const ReplicateFlags& 
   for (const api::ReplicationTarget& target : response.removed()) {
     absl::StrAppend(&text, "removed ", admin::TargetName(target), "\n");
   }
-  return client::PrintEither(command, response, text);
+  return PrintEither(command, response, text);
 }
 
 absl::Status RunReplicateList(client::Command& command, const ReplicateFlags& flags) {
-  api::ListReplicationRequest request;
-  request.set_bucket(flags.bucket);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListReplicationResponse>(request));
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListReplicationResponse>(
+                                            RequestFor<api::ListReplicationRequest>(flags.bucket)));
   std::string text;
   for (const api::StoreReplicationRule& rule : response.store_rules()) {
     absl::StrAppend(
@@ -187,15 +186,15 @@ absl::Status RunReplicateList(client::Command& command, const ReplicateFlags& fl
   }
   for (const api::ReplicationTarget& target : response.targets())
     absl::StrAppend(&text, ReplicationTargetText(target));
-  return client::PrintEither(
-      command, response, text.empty() ? "no rules; see 'ballast replicate add --help'\n" : text);
+  return PrintEither(command, response,
+                     text.empty() ? "no rules; see 'ballast replicate add --help'\n" : text);
 }
 
 absl::Status RunReplicateStatus(client::Command& command, const ReplicateFlags& flags) {
   auto request = SelectingRequest<api::GetReplicationRequest>(flags);
   request.set_with_errors(true);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::ReplicationStatus>(request));
-  return client::PrintEither(command, response, ReplicationStatusText(response));
+  return PrintEither(command, response, ReplicationStatusText(response));
 }
 
 // Adds the errors to the target that is worst off, and returns them. Asking for all would make a request to the
@@ -238,8 +237,7 @@ absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& fl
     const std::string obstacles =
         response.complete() ? "" : AddObstacles(command, *response.mutable_status());
     if (response.complete() || remaining() <= absl::ZeroDuration()) {
-      RETURN_IF_ERROR(
-          client::PrintEither(command, response, ReplicationStatusText(response.status())));
+      RETURN_IF_ERROR(PrintEither(command, response, ReplicationStatusText(response.status())));
       return response.complete()
                  ? absl::OkStatus()
                  : absl::FailedPreconditionError(
@@ -251,11 +249,9 @@ absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& fl
       absl::StrAppend(&progress, "; ", admin::ProgressText(settings));
     }
     progress += obstacles;
-    if (std::exchange(noted, progress) != progress && !command.options.quiet &&
-        !command.options.json) {
-      for (const absl::string_view line : absl::StrSplit("waiting: " + progress, '\n'))
-        client::Note(line);
-    }
+    if (std::exchange(noted, progress) == progress) continue;
+    for (const absl::string_view line : absl::StrSplit("waiting: " + progress, '\n'))
+      command.Inform(line);
   }
   return absl::CancelledError("interrupted");
 }
@@ -337,104 +333,19 @@ absl::Status RunReplicatePrune(client::Command& command, const ReplicateFlags& f
                               : absl::StrCat(", ", response.locked_keys(), " locked there"),
                           "\n");
         }
-        return client::PrintEither(command, response, text);
+        return PrintEither(command, response, text);
       });
 }
 
 absl::Status RunReplicateForget(client::Command& command, const ReplicateFlags& flags) {
-  api::ForgetSourceRequest request;
-  request.set_source(flags.source);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::ForgetSourceResponse>(request));
-  return client::PrintEither(command, response,
-                             absl::StrCat("forgot ", flags.source, "; its objects stay\n"));
+  return command.CallAndPrint(RequestFor<api::ForgetSourceRequest>(flags.source),
+                              absl::StrCat("forgot ", flags.source, "; its objects stay\n"));
 }
 
 FlagSet& AddSelection(FlagSet& set, ReplicateFlags& flags) {
   return set.Positional("BUCKET", &flags.bucket, "Only this bucket", /*required=*/false)
       .Positional("DESTINATION", &flags.destination, "Only this destination", /*required=*/false);
 }
-
-}  // namespace
-
-void AddReplicateVerbs(client::Verbs& verbs) {
-  const auto flags = std::make_shared<ReplicateFlags>();
-  const auto split = [flags](bool needs_destination) {
-    return [flags, needs_destination](const std::set<std::string>&) {
-      return SplitReplicateArguments(*flags, needs_destination);
-    };
-  };
-  verbs.Add("replicate", "Keep a copy of buckets in another store")
-      .Footer("For the number of copies within this store, see 'ballast protection'.");
-  verbs
-      .Add("replicate add", "Replicate a bucket, or all, to a destination",
-           WithFlags(RunReplicateAdd, flags), split(true))
-      .Positional("BUCKET", &flags->bucket, "The source; omitted with --all", /*required=*/false)
-      .Positional("DESTINATION[/BUCKET]", &flags->destination,
-                  "The copy, by default of the same name; created if it is missing",
-                  /*required=*/false)
-      .NoEnvironment()
-      .Bool("--all", &flags->all, "Every bucket, also later ones")
-      .String("--remote-prefix", &flags->remote_prefix,
-              "With --all: put this before the names of the remote buckets")
-      .Texts("--prefix", &flags->prefixes, "Only keys with this prefix; may be repeated")
-      .Bool("--only-new", &flags->only_new, "Do not copy existing objects")
-      .Bool("--permanent-deletes", &flags->permanent_deletes,
-            "Also send deletions that destroy data at the destination")
-      .Bool("--bind-only", &flags->bind_only,
-            "Set no rule, and let PutBucketReplication use the printed ARN")
-      .Footer(
-          "Running it again replaces the rule; pending changes stay pending.\n"
-          "Example: ballast replicate add photos offsite/photos-copy");
-  verbs
-      .Add("replicate remove", "Stop replicating; the destination keeps its objects",
-           WithFlags(RunReplicateRemove, flags), split(false))
-      .Positional("BUCKET", &flags->bucket, "The source; omitted with --all", /*required=*/false)
-      .Positional("DESTINATION[/BUCKET]", &flags->destination, "Only this copy", /*required=*/false)
-      .Bool("--all", &flags->all, "Remove the rule for all buckets")
-      .Environment("")
-      .Footer(
-          "Pending changes are discarded; run 'ballast replicate wait' first.\n"
-          "Example: ballast replicate remove photos offsite");
-  verbs.Add("replicate list", "List the rules", WithFlags(RunReplicateList, flags))
-      .Positional("BUCKET", &flags->bucket, "Only this bucket", /*required=*/false)
-      .Footer("Example: ballast replicate list");
-  AddSelection(
-      verbs.Add("replicate status", "Show up to what time each copy is complete, and what fails",
-                WithFlags(RunReplicateStatus, flags)),
-      *flags)
-      .Footer("Example: ballast replicate status");
-  AddSelection(
-      verbs.Add("replicate wait", "Wait until all changes before this command have arrived",
-                WithFlags(RunReplicateWait, flags)),
-      *flags)
-      .Duration("--limit", &flags->limit, "Fail after this time; 0s: never")
-      .Environment("")
-      .Footer("Example: ballast replicate wait photos --limit 10m");
-  AddSelection(verbs.Add("replicate verify", "Compare the listings of buckets and their copies",
-                         WithFlags(RunReplicateVerify, flags)),
-               *flags)
-      .NoEnvironment()
-      .Bool("--read-data", &flags->read_data, "Also download every version and compare its data")
-      .Bool("--repair", &flags->repair, "Send again what is missing or differs; nothing is deleted")
-      .Footer(
-          "Exits with 1 if keys are missing or differ, and were not repaired.\n"
-          "Example: ballast replicate verify photos --repair");
-  AddSelection(verbs.Add("replicate prune",
-                         "Delete objects at a Ballast destination that this store no longer has",
-                         WithFlags(RunReplicatePrune, flags)),
-               *flags)
-      .Bool("-n,--dry-run", &flags->dry_run, "List the keys without deleting them")
-      .Environment("")
-      .Footer("Example: ballast replicate prune --dry-run");
-  verbs
-      .Add("replicate forget",
-           "At a destination: stop showing a source that no longer replicates here",
-           WithFlags(RunReplicateForget, flags))
-      .Positional("SOURCE", &flags->source, "Its name or cluster id")
-      .Footer("Example: ballast replicate forget node1");
-}
-
-namespace {
 
 struct SwitchFlags {
   std::string destination;
@@ -524,8 +435,6 @@ FlagSet& AddSwitchFlags(FlagSet& set, SwitchFlags& flags) {
       .Bool("--cancel", &flags.cancel, "End an unfinished run; writes stay where they were");
 }
 
-}  // namespace
-
 void AddSwitchVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<SwitchFlags>();
   static constexpr char kHere[] = "this store accepts the writes; point the applications at it";
@@ -563,8 +472,6 @@ void AddSwitchVerbs(client::Verbs& verbs) {
           "--secret-file FILE");
 }
 
-namespace {
-
 absl::Status RunPromote(client::Command& command, bool dry_run) {
   api::PromoteCopyRequest request;
   request.set_dry_run(dry_run);
@@ -578,32 +485,109 @@ absl::Status RunPromote(client::Command& command, bool dry_run) {
   absl::StrAppend(&text, dry_run
                              ? "dry run: nothing was changed\n"
                              : "promoted: this store no longer accepts settings from its source\n");
-  return client::PrintEither(command, response, text);
+  return PrintEither(command, response, text);
 }
 
 absl::Status RunDemote(client::Command& command) {
-  ASSIGN_OR_RETURN(const auto response,
-                   command.Call<api::DemoteCopyResponse>(api::DemoteCopyRequest()));
-  return client::PrintEither(command, response,
-                             "demoted: keys and bucket settings stay in force until another store "
-                             "replicates to this one with --all\n");
+  return command.CallAndPrint(api::DemoteCopyRequest(),
+                              "demoted: keys and bucket settings stay in force until another store "
+                              "replicates to this one with --all\n");
 }
-
-}  // namespace
 
 void AddStandbyVerbs(client::Verbs& verbs) {
   const auto dry_run = std::make_shared<bool>(false);
   verbs
       .Add("replicate promote",
-           "At a standby: activate the source's access keys and bucket settings",
-           WithFlags(RunPromote, dry_run))
+           "At a standby: activate the source's access keys and bucket settings", dry_run,
+           RunPromote)
       .Bool("-n,--dry-run", dry_run.get(), "Only list the changes")
       .Environment("")
       .Footer("Example: ballast replicate promote --dry-run");
+  verbs.AddPlain("replicate demote",
+                 "Let another store replace this store's users, keys and policies", RunDemote);
+}
+
+}  // namespace
+
+void AddReplicateVerbs(client::Verbs& verbs) {
+  const auto flags = std::make_shared<ReplicateFlags>();
+  const auto split = [flags](bool needs_destination) {
+    return [flags, needs_destination](const Given&) {
+      return SplitReplicateArguments(*flags, needs_destination);
+    };
+  };
+  verbs.Add("replicate", "Keep a copy of buckets in another store")
+      .Footer("For the number of copies within this store, see 'ballast protection'.");
   verbs
-      .Add("replicate demote", "Let another store replace this store's users, keys and policies",
-           RunDemote)
-      .Footer("Example: ballast replicate demote");
+      .Add("replicate add", "Replicate a bucket, or all, to a destination", flags, RunReplicateAdd,
+           split(true))
+      .Positional("BUCKET", &flags->bucket, "The source; omitted with --all", /*required=*/false)
+      .Positional("DESTINATION[/BUCKET]", &flags->destination,
+                  "The copy, by default of the same name; created if it is missing",
+                  /*required=*/false)
+      .NoEnvironment()
+      .Bool("--all", &flags->all, "Every bucket, also later ones")
+      .String("--remote-prefix", &flags->remote_prefix,
+              "With --all: put this before the names of the remote buckets")
+      .Texts("--prefix", &flags->prefixes, "Only keys with this prefix; may be repeated")
+      .Bool("--only-new", &flags->only_new, "Do not copy existing objects")
+      .Bool("--permanent-deletes", &flags->permanent_deletes,
+            "Also send deletions that destroy data at the destination")
+      .Bool("--bind-only", &flags->bind_only,
+            "Set no rule, and let PutBucketReplication use the printed ARN")
+      .Footer(
+          "Running it again replaces the rule; pending changes stay pending.\n"
+          "Example: ballast replicate add photos offsite/photos-copy");
+  verbs
+      .Add("replicate remove", "Stop replicating; the destination keeps its objects", flags,
+           RunReplicateRemove, split(false))
+      .Positional("BUCKET", &flags->bucket, "The source; omitted with --all", /*required=*/false)
+      .Positional("DESTINATION[/BUCKET]", &flags->destination, "Only this copy", /*required=*/false)
+      .Bool("--all", &flags->all, "Remove the rule for all buckets")
+      .Environment("")
+      .Footer(
+          "Pending changes are discarded; run 'ballast replicate wait' first.\n"
+          "Example: ballast replicate remove photos offsite");
+  verbs.Add("replicate list", "List the rules", flags, RunReplicateList)
+      .Positional("BUCKET", &flags->bucket, "Only this bucket", /*required=*/false)
+      .Footer("Example: ballast replicate list");
+  AddSelection(
+      verbs.Add("replicate status", "Show up to what time each copy is complete, and what fails",
+                flags, RunReplicateStatus),
+      *flags)
+      .Footer("Example: ballast replicate status");
+  AddSelection(
+      verbs.Add("replicate wait", "Wait until all changes before this command have arrived", flags,
+                RunReplicateWait),
+      *flags)
+      .Duration("--limit", &flags->limit, "Fail after this time; 0s: never")
+      .Environment("")
+      .Footer("Example: ballast replicate wait photos --limit 10m");
+  AddSelection(verbs.Add("replicate verify", "Compare the listings of buckets and their copies",
+                         flags, RunReplicateVerify),
+               *flags)
+      .NoEnvironment()
+      .Bool("--read-data", &flags->read_data, "Also download every version and compare its data")
+      .Bool("--repair", &flags->repair, "Send again what is missing or differs; nothing is deleted")
+      .Footer(
+          "Exits with 1 if keys are missing or differ, and were not repaired.\n"
+          "Example: ballast replicate verify photos --repair");
+  AddSelection(verbs.Add("replicate prune",
+                         "Delete objects at a Ballast destination that this store no longer has",
+                         flags, RunReplicatePrune),
+               *flags)
+      .Bool("-n,--dry-run", &flags->dry_run, "List the keys without deleting them")
+      .Environment("")
+      .Footer("Example: ballast replicate prune --dry-run");
+  verbs
+      .Add("replicate forget",
+           "At a destination: stop showing a source that no longer replicates here", flags,
+           RunReplicateForget)
+      .Positional("SOURCE", &flags->source, "Its name or cluster id")
+      .Footer("Example: ballast replicate forget node1");
+  AddStandbyVerbs(verbs);
+  AddRestoreCopyVerb(verbs);
+  AddSwitchVerbs(verbs);
 }
 
 }  // namespace ballast::s3

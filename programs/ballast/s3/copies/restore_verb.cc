@@ -138,16 +138,17 @@ absl::Status PrintResult(client::Command& command, const RestoreJob& job, const 
         "If the source is gone for good, do that and continue its copy: ", plan.resume_command,
         "\n");
   }
-  return client::PrintEither(command, client::RecordText(json), text);
+  return PrintEither(command, client::RecordText(json), text);
 }
 
 absl::Status FillStore(client::Command& command, NewStore& store, StorePlan& plan, uint64_t bytes,
                        Tally& tally) {
   RETURN_IF_ERROR(store.Begin());
   for (const std::string& name : plan.kms_keys) {
-    v1::admin::CreateKmsKeyRequest request;
-    request.set_name(name);
-    RETURN_IF_ERROR(command.Call<v1::admin::CreateKmsKeyResponse>(request).status());
+    RETURN_IF_ERROR(command
+                        .Call<v1::admin::CreateKmsKeyResponse>(
+                            client::RequestFor<api::CreateKmsKeyRequest>(name))
+                        .status());
   }
   const client::ProgressBar bar(command.notes_wanted(), "restore", [&] {
     return std::pair<uint64_t, uint64_t>(tally.bytes.load(), bytes);
@@ -160,8 +161,8 @@ absl::Status Restore(client::Command& command, const RestoreJob& job) {
   NewStore store(job);
   ASSIGN_OR_RETURN(const NewStore::Stage stage, store.Check());
   if (stage == NewStore::Stage::kDone) {
-    return client::PrintEither(command, std::string(R"({"already_restored":true})"),
-                               "this store has already been restored from the copy\n");
+    return PrintEither(command, std::string(R"({"already_restored":true})"),
+                       "this store has already been restored from the copy\n");
   }
   absl::Status reached = job.endpoint.CallWithRetries({}).status();
   if (s3::importer::ErrorCodeOf(reached) == "InvalidAccessKeyId") {
@@ -232,11 +233,8 @@ void AddRestoreCopyVerb(client::Verbs& verbs) {
   arguments->endpoint.url = s3::kDefaultEndpointUrl;
   recovery::RestoreOptions& options = arguments->options;
   verbs
-      .Add("replicate restore", "Fill an empty store from the copy of a lost one",
-           WithFlags(recovery::RunRestore, arguments),
-           [arguments](const std::set<std::string>&) {
-             return recovery::CheckArguments(*arguments);
-           })
+      .Add("replicate restore", "Fill an empty store from the copy of a lost one", arguments,
+           recovery::RunRestore, recovery::CheckArguments)
       .Positional("URL", &arguments->copy.url, "The destination of 'ballast replicate add --all'")
       .String("--sealing-key", &arguments->sealing_key_file,
               "File with the lost store's sealing key")

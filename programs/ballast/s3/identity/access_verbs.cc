@@ -69,8 +69,8 @@ void AddExplainAccessVerb(client::Verbs& verbs) {
   const auto question = std::make_shared<AccessFlags>();
   verbs
       .Add("explain access", "Name the statement or grant that allows or denies an S3 request",
-           WithFlags(RunExplainAccess, question),
-           [question](const std::set<std::string>&) {
+           question, RunExplainAccess,
+           [question](const Given&) {
              return admin::CheckAccessQuestion(AccessRequestOf(*question));
            })
       .Positional("ACTION", &question->operation,
@@ -110,8 +110,12 @@ std::string RightsText(const google::protobuf::RepeatedPtrField<api::BucketRight
   return parts.empty() ? "nothing" : absl::StrJoin(parts, "; ");
 }
 
-absl::Status RunUserCreate(client::Command& command, const client::User& wanted,
-                           const std::string& secret) {
+struct UserFlags : client::User {
+  std::string secret;
+  std::string bucket;
+};
+
+absl::Status RunUserCreate(client::Command& command, const UserFlags& wanted) {
   api::CreateUserRequest request;
   request.set_name(wanted.name);
   request.set_display_name(wanted.display_name);
@@ -119,7 +123,7 @@ absl::Status RunUserCreate(client::Command& command, const client::User& wanted,
   request.set_create_buckets(wanted.creates_buckets);
   request.set_minio_rules(wanted.minio_rules);
   if (wanted.manages_keys) request.set_manage_keys(true);
-  if (!secret.empty()) request.set_secret(secret);
+  if (!wanted.secret.empty()) request.set_secret(wanted.secret);
   ASSIGN_OR_RETURN(const auto user, command.Call<api::User>(request));
   return PrintEither(command, user, absl::StrCat("created user ", user.name(), "\n"));
 }
@@ -135,8 +139,7 @@ absl::Status RunKeyList(client::Command& command, const client::FlagText& user) 
   api::ListKeysRequest request;
   if (user.has_value()) request.set_user(*user);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::ListKeysResponse>(request));
-  client::Table table(std::vector(5, client::Table::Align::kLeft));
-  table.Row({"access key", "user", "expires", "limits", "may"});
+  auto table = client::Table::Of({"access key", "user", "expires", "limits", "may"});
   for (const api::AccessKey& key : response.keys()) {
     std::vector<std::string> limits;
     if (key.disabled()) limits.emplace_back("disabled");
@@ -151,11 +154,9 @@ absl::Status RunKeyList(client::Command& command, const client::FlagText& user) 
 }
 
 absl::Status RunKeyShow(client::Command& command, const std::string& id) {
-  api::GetKeyRequest request;
-  request.set_id(id);
-  ASSIGN_OR_RETURN(const auto key, command.Call<api::AccessKey>(request));
-  client::Table table(std::vector(2, client::Table::Align::kLeft));
-  table.Row({"access key", key.id()});
+  ASSIGN_OR_RETURN(const auto key,
+                   command.Call<api::AccessKey>(RequestFor<api::GetKeyRequest>(id)));
+  auto table = client::Table::Of({"access key", key.id()});
   table.Row({"user", key.has_user() ? key.user() : "-"});
   table.Row({"name", key.has_name() ? key.name() : "-"});
   table.Row({"description", key.has_description() ? key.description() : "-"});
@@ -180,8 +181,8 @@ std::string PoliciesText(const api::User& user) {
 absl::Status RunUserList(client::Command& command) {
   ASSIGN_OR_RETURN(const auto response,
                    command.Call<api::ListUsersResponse>(api::ListUsersRequest()));
-  client::Table table(std::vector(7, client::Table::Align::kLeft));
-  table.Row({"user", "display name", "email", "policy", "creates buckets", "owns", "may"});
+  auto table = client::Table::Of(
+      {"user", "display name", "email", "policy", "creates buckets", "owns", "may"});
   for (const api::User& user : response.users()) {
     table.Row({user.name(), user.display_name(), user.email().empty() ? "-" : user.email(),
                PoliciesText(user), CreatesBucketsText(user),
@@ -192,20 +193,15 @@ absl::Status RunUserList(client::Command& command) {
   return PrintEither(command, response, table.ToString());
 }
 
-absl::Status RunUserRemove(client::Command& command, const std::string& name) {
-  api::RemoveUserRequest request;
-  request.set_name(name);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveUserResponse>(request));
-  return PrintEither(command, response, "");
+absl::Status RunUserRemove(client::Command& command, const UserFlags& user) {
+  return command.CallAndPrint(RequestFor<api::RemoveUserRequest>(user.name));
 }
 
-absl::Status RunUserAssign(client::Command& command, const std::string& name,
-                           const std::string& bucket) {
+absl::Status RunUserAssign(client::Command& command, const UserFlags& user) {
   api::AssignBucketRequest request;
-  request.set_user(name);
-  request.set_bucket(bucket);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::AssignBucketResponse>(request));
-  return PrintEither(command, response, absl::StrCat(name, " owns ", bucket, "\n"));
+  request.set_user(user.name);
+  request.set_bucket(user.bucket);
+  return command.CallAndPrint(request, absl::StrCat(user.name, " owns ", user.bucket, "\n"));
 }
 
 // Whose policy a subcommand is about. Exactly one of `user` and `bucket` is set.
@@ -239,53 +235,41 @@ absl::Status RunPolicyGet(client::Command& command, const PolicyHolder& holder) 
 }
 
 absl::Status RunPolicyRemove(client::Command& command, const PolicyHolder& holder) {
-  ASSIGN_OR_RETURN(const auto changed, command.Call<api::ChangedPolicy>(
-                                           PolicyRequest<api::RemovePolicyRequest>(holder)));
-  return PrintEither(command, changed, "");
+  return command.CallAndPrint(PolicyRequest<api::RemovePolicyRequest>(holder));
 }
 
 void AddUserVerbs(client::Verbs& verbs) {
   verbs.Add("user", "Manage S3 users and their groups");
-  const auto user = std::make_shared<client::User>();
-  const auto secret = std::make_shared<std::string>();
+  const auto user = std::make_shared<UserFlags>();
   verbs
-      .Add(
-          "user create", "Create a user, who has no rights until some are granted",
-          [user, secret](client::Command& command) {
-            return RunUserCreate(command, *user, *secret);
-          },
-          [secret](const std::set<std::string>& given) {
-            return given.contains("--secret") && secret->empty()
-                       ? client::Misuse("--secret must not be empty")
-                       : absl::OkStatus();
-          })
+      .Add("user create", "Create a user, who has no rights until some are granted", user,
+           RunUserCreate,
+           [user](const Given& given) {
+             return given.contains("--secret") && user->secret.empty()
+                        ? client::Misuse("--secret must not be empty")
+                        : absl::OkStatus();
+           })
       .Positional("NAME", &user->name, "1 to 128 letters, digits and -_.@+$; also the id in ACLs")
       .NoEnvironment()
       .String("--display-name", &user->display_name, "Shown in ACLs and listings (default: NAME)")
       .String("--email", &user->email, "Address by which ACLs may name the user")
       .Bool("--create-buckets", &user->creates_buckets, "Allow the user to create and own buckets")
-      .Secret("--secret", secret.get(),
+      .Secret("--secret", &user->secret,
               "Also create an access key with this secret, whose id is NAME")
       .Bool("--manage-keys", &user->manages_keys,
             "Allow the user to manage access keys of their own (default: only with --minio-rules)")
       .Bool("--minio-rules", &user->minio_rules,
             "Decide the user's requests as MinIO does: by the user's policies alone")
       .Footer("Example: ballast user create alice --create-buckets");
-  verbs.Add("user list", "List the users and their buckets", RunUserList)
-      .Footer("Example: ballast user list");
+  verbs.AddPlain("user list", "List the users and their buckets", RunUserList);
   verbs
       .Add("user remove", "Remove a user with all keys and sessions; takes effect within a second",
-           [user](client::Command& command) { return RunUserRemove(command, user->name); })
+           user, RunUserRemove)
       .Positional("NAME", &user->name, "A user who owns no bucket")
       .Footer("Example: ballast user remove alice");
-  const auto bucket = std::make_shared<std::string>();
-  verbs
-      .Add("user assign", "Make a user the owner of a bucket",
-           [user, bucket](client::Command& command) {
-             return RunUserAssign(command, user->name, *bucket);
-           })
+  verbs.Add("user assign", "Make a user the owner of a bucket", user, RunUserAssign)
       .Positional("NAME", &user->name, "The new owner; 'ballast' is the store's own account")
-      .Positional("BUCKET", bucket.get(), "An existing bucket")
+      .Positional("BUCKET", &user->bucket, "An existing bucket")
       .Footer("Example: ballast user assign alice photos");
 }
 
@@ -294,8 +278,8 @@ void AddPolicyVerbs(client::Verbs& verbs) {
   const auto holder = std::make_shared<PolicyHolder>();
   const auto add = [&](const std::string& name, const std::string& help, auto run) -> FlagSet& {
     return verbs
-        .Add(name, help, WithFlags(run, holder),
-             [holder](const std::set<std::string>& given) {
+        .Add(name, help, holder, run,
+             [holder](const Given& given) {
                return holder->user.empty() == holder->bucket.empty() ||
                               given.contains("--user") == given.contains("--bucket")
                           ? client::Misuse("give either --user or --bucket")
@@ -318,19 +302,17 @@ void AddPolicyVerbs(client::Verbs& verbs) {
 
 void AddAccessVerbs(client::Verbs& verbs) {
   const auto user = std::make_shared<client::FlagText>();
-  verbs.Add("key list", "List the access keys, without their secrets", WithFlags(RunKeyList, user))
+  verbs.Add("key list", "List the access keys, without their secrets", user, RunKeyList)
       .String("--user", user.get(), "Only this user's keys; 'ballast' is the store's own account")
       .Environment("")
       .Footer("Example: ballast key list");
   const auto id = std::make_shared<std::string>();
-  verbs.Add("key show", "Show an access key and its policy", WithFlags(RunKeyShow, id))
+  verbs.Add("key show", "Show an access key and its policy", id, RunKeyShow)
       .Positional("ID", id.get(), "Access key id, as shown by 'key list'")
       .Footer("Example: ballast key show GZ3KQ5XN7M2DPA4RWT6B");
   AddUserVerbs(verbs);
   AddPolicyVerbs(verbs);
   AddIdentityChangeVerbs(verbs);
-  AddNamedPolicyVerbs(verbs);
-  AddUserGroupVerbs(verbs);
   AddExplainAccessVerb(verbs);
 }
 

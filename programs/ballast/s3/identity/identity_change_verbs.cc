@@ -19,10 +19,9 @@
 #include "protos/admin_s3.pb.h"
 
 namespace ballast::s3 {
+namespace {
 
 // `show`, `set`, `disable` and `enable` of `ballast user`, and the last three of `ballast key`.
-
-namespace {
 
 struct ChangeFlags {
   std::string target;  // a user's name or a key's id
@@ -37,7 +36,7 @@ struct ChangeFlags {
   bool keep_created = false;
 };
 
-absl::Status CheckChangeFlags(const ChangeFlags& flags, const std::set<std::string>& given) {
+absl::Status CheckChangeFlags(const ChangeFlags& flags, const Given& given) {
   if (given.contains("--secret") && flags.secret.empty())
     return client::Misuse("--secret must not be empty");
   bool any =
@@ -53,8 +52,7 @@ absl::Status CheckChangeFlags(const ChangeFlags& flags, const std::set<std::stri
 
 std::string UserText(const api::User& user) {
   const auto answer = [](bool value) { return value ? "yes" : "no"; };
-  client::Table table(std::vector(2, client::Table::Align::kLeft));
-  table.Row({"user", user.name()});
+  auto table = client::Table::Of({"user", user.name()});
   table.Row({"display name", user.display_name()});
   table.Row({"email", user.email().empty() ? "-" : user.email()});
   table.Row({"state", user.disabled() ? "disabled" : "enabled"});
@@ -71,10 +69,9 @@ std::string UserText(const api::User& user) {
   return table.ToString();
 }
 
-absl::Status RunUserShow(client::Command& command, const std::string& name) {
-  api::GetUserRequest request;
-  request.set_name(name);
-  ASSIGN_OR_RETURN(const auto user, command.Call<api::User>(request));
+absl::Status RunUserShow(client::Command& command, const ChangeFlags& flags) {
+  ASSIGN_OR_RETURN(const auto user,
+                   command.Call<api::User>(RequestFor<api::GetUserRequest>(flags.target)));
   return PrintEither(command, user, UserText(user));
 }
 
@@ -86,8 +83,7 @@ absl::Status RunUserSet(client::Command& command, const ChangeFlags& flags,
   if (flags.create_buckets.has_value()) request.set_create_buckets(flags.create_buckets == "yes");
   if (flags.manage_keys.has_value()) request.set_manage_keys(flags.manage_keys == "yes");
   if (flags.minio_rules.has_value()) request.set_minio_rules(flags.minio_rules == "yes");
-  ASSIGN_OR_RETURN(const auto user, command.Call<api::User>(request));
-  return PrintEither(command, user, "");
+  return command.CallAndPrint(request);
 }
 
 absl::Status RunKeySet(client::Command& command, const ChangeFlags& flags,
@@ -138,43 +134,11 @@ FlagSet& AddChanges(client::Verbs& verbs, const std::string& noun,
       .Add(
           noun + " set", absl::StrCat("Change a ", noun, "; omitted settings do not change"),
           [flags, run](client::Command& command) { return run(command, *flags, Request()); },
-          [flags](const std::set<std::string>& given) { return CheckChangeFlags(*flags, given); })
+          [flags](const Given& given) { return CheckChangeFlags(*flags, given); })
       .Positional(placeholder, &flags->target, about);
 }
 
-}  // namespace
-
-void AddIdentityChangeVerbs(client::Verbs& verbs) {
-  const auto user = std::make_shared<ChangeFlags>();
-  verbs
-      .Add("user show", "Show a user",
-           [user](client::Command& command) { return RunUserShow(command, user->target); })
-      .Positional("NAME", &user->target, "The user")
-      .Footer("Example: ballast user show alice");
-  AddChanges(verbs, "user", user, RunUserSet)
-      .NoEnvironment()
-      .String("--display-name", &user->name, "Shown in ACLs and listings")
-      .Secret("--secret", &user->secret,
-              "Of the access key whose id is NAME, which is created if missing")
-      .String("--create-buckets", &user->create_buckets, "yes or no: may create and own buckets")
-      .String("--manage-keys", &user->manage_keys, "yes or no: may manage access keys of their own")
-      .String("--minio-rules", &user->minio_rules, "yes or no: requests are decided as MinIO does")
-      .Footer("Example: ballast user set alice --manage-keys yes");
-  const auto key = std::make_shared<ChangeFlags>();
-  AddChanges(verbs, "key", key, RunKeySet)
-      .NoEnvironment()
-      .String("--name", &key->name, "A name for people")
-      .String("--description", &key->description, "What the key is for")
-      .String("--policy", &key->policy, "File with a policy that narrows the key; none removes it")
-      .String("--expires", &key->expires,
-              "A duration such as 12h or 90d, a date, an RFC 3339 time, or never")
-      .Secret("--secret", &key->secret, "A new secret, which also ends the key's sessions")
-      .Footer("Example: ballast key set GZ3KQ5XN7M2DPA4RWT6B --expires 90d");
-}
-
 // `ballast user group`.
-
-namespace {
 
 struct UserGroupFlags {
   std::string name;
@@ -182,8 +146,7 @@ struct UserGroupFlags {
 };
 
 std::string GroupsText(const google::protobuf::RepeatedPtrField<api::UserGroup>& groups) {
-  client::Table table(std::vector(4, client::Table::Align::kLeft));
-  table.Row({"group", "state", "policies", "members"});
+  auto table = client::Table::Of({"group", "state", "policies", "members"});
   for (const api::UserGroup& group : groups) {
     table.Row({group.name(), group.disabled() ? "disabled" : "enabled", NamesText(group.policies()),
                NamesText(group.members())});
@@ -198,18 +161,14 @@ absl::Status RunUserGroupList(client::Command& command) {
 }
 
 absl::Status RunUserGroupShow(client::Command& command, const UserGroupFlags& flags) {
-  api::GetUserGroupRequest request;
-  request.set_name(flags.name);
   api::ListUserGroupsResponse one;
-  ASSIGN_OR_RETURN(*one.add_groups(), command.Call<api::UserGroup>(request));
+  ASSIGN_OR_RETURN(*one.add_groups(),
+                   command.Call<api::UserGroup>(RequestFor<api::GetUserGroupRequest>(flags.name)));
   return PrintEither(command, one.groups(0), GroupsText(one.groups()));
 }
 
 absl::Status RunUserGroupDelete(client::Command& command, const UserGroupFlags& flags) {
-  api::RemoveUserGroupRequest request;
-  request.set_name(flags.name);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveUserGroupResponse>(request));
-  return PrintEither(command, response, "");
+  return command.CallAndPrint(RequestFor<api::RemoveUserGroupRequest>(flags.name));
 }
 
 // A subcommand whose request `fill` completes.
@@ -219,19 +178,16 @@ auto ChangeUserGroup(Fill fill) {
     api::PutUserGroupRequest request;
     request.set_name(flags.name);
     fill(flags, request);
-    ASSIGN_OR_RETURN(const auto response, command.Call<api::PutUserGroupResponse>(request));
-    return PrintEither(command, response, "");
+    return command.CallAndPrint(request);
   };
 }
-
-}  // namespace
 
 void AddUserGroupVerbs(client::Verbs& verbs) {
   verbs.Add("user group", "Manage groups of users, which give named policies to their members");
   const auto flags = std::make_shared<UserGroupFlags>();
   const auto add = [&](const std::string& word, const std::string& help, const std::string& more,
                        auto run) -> FlagSet& {
-    return verbs.Add("user group " + word, help, WithFlags(run, flags))
+    return verbs.Add("user group " + word, help, flags, run)
         .Positional("GROUP", &flags->name, "The group's name")
         .Footer(absl::StrCat("Example: ballast user group ", word, " staff", more));
   };
@@ -254,14 +210,12 @@ void AddUserGroupVerbs(client::Verbs& verbs) {
         }));
   }
   add("show", "Show a group", "", RunUserGroupShow);
-  verbs.Add("user group list", "List the groups with their policies and members", RunUserGroupList)
-      .Footer("Example: ballast user group list");
+  verbs.AddPlain("user group list", "List the groups with their policies and members",
+                 RunUserGroupList);
   add("delete", "Delete a group that has no members", "", RunUserGroupDelete);
 }
 
 // The subcommands of `ballast policy` for named policies.
-
-namespace {
 
 struct NamedPolicyFlags {
   std::string name;
@@ -281,9 +235,8 @@ absl::Status RunPolicyCreate(client::Command& command, const NamedPolicyFlags& f
 }
 
 absl::Status RunPolicyShow(client::Command& command, const NamedPolicyFlags& flags) {
-  api::GetNamedPolicyRequest request;
-  request.set_name(flags.name);
-  ASSIGN_OR_RETURN(const auto policy, command.Call<api::NamedPolicy>(request));
+  ASSIGN_OR_RETURN(const auto policy, command.Call<api::NamedPolicy>(
+                                          RequestFor<api::GetNamedPolicyRequest>(flags.name)));
   return PrintEither(command, policy, absl::StrCat(absl::StripSuffix(policy.policy(), "\n"), "\n"));
 }
 
@@ -291,8 +244,7 @@ absl::Status RunPolicyList(client::Command& command) {
   api::ListNamedPoliciesRequest request;
   request.set_with_holders(true);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::ListNamedPoliciesResponse>(request));
-  client::Table table(std::vector(4, client::Table::Align::kLeft));
-  table.Row({"policy", "built in", "groups", "users"});
+  auto table = client::Table::Of({"policy", "built in", "groups", "users"});
   for (const api::NamedPolicy& policy : response.policies()) {
     table.Row({policy.name(), policy.built_in() ? "yes" : "no", NamesText(policy.groups()),
                NamesText(policy.users())});
@@ -301,10 +253,7 @@ absl::Status RunPolicyList(client::Command& command) {
 }
 
 absl::Status RunPolicyDelete(client::Command& command, const NamedPolicyFlags& flags) {
-  api::RemoveNamedPolicyRequest request;
-  request.set_name(flags.name);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveNamedPolicyResponse>(request));
-  return PrintEither(command, response, "");
+  return command.CallAndPrint(RequestFor<api::RemoveNamedPolicyRequest>(flags.name));
 }
 
 absl::Status RunPolicyAttach(client::Command& command, const NamedPolicyFlags& flags, bool attach) {
@@ -320,13 +269,10 @@ absl::Status RunPolicyAttach(client::Command& command, const NamedPolicyFlags& f
                                   NamesText(response.policies()), "\n"));
 }
 
-}  // namespace
-
 void AddNamedPolicyVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<NamedPolicyFlags>();
   const auto add = [&](const std::string& name, const std::string& help, auto run) -> FlagSet& {
-    return verbs.Add(name, help, WithFlags(run, flags))
-        .Positional("NAME", &flags->name, "The named policy");
+    return verbs.Add(name, help, flags, run).Positional("NAME", &flags->name, "The named policy");
   };
   add("policy create", "Create or replace a named policy; takes effect within a second",
       RunPolicyCreate)
@@ -334,31 +280,52 @@ void AddNamedPolicyVerbs(client::Verbs& verbs) {
       .Footer("Example: ballast policy create home home.json");
   add("policy show", "Print a named policy", RunPolicyShow)
       .Footer("Example: ballast policy show readonly");
-  verbs.Add("policy list", "List the named policies and who has them", RunPolicyList)
-      .Footer("Example: ballast policy list");
+  verbs.AddPlain("policy list", "List the named policies and who has them", RunPolicyList);
   add("policy delete", "Delete a named policy that nobody has", RunPolicyDelete)
       .Footer("Example: ballast policy delete home");
   for (const bool attach : {true, false}) {
     const std::string name = attach ? "policy attach" : "policy detach";
     verbs
-        .Add(
-            name,
-            attach ? "Give named policies to a user or group"
-                   : "Take named policies from a user or group",
-            [flags, attach](client::Command& command) {
-              return RunPolicyAttach(command, *flags, attach);
-            },
-            [flags](const std::set<std::string>&) {
-              return flags->user.has_value() == flags->group.has_value()
-                         ? client::Misuse("give either --user or --group")
-                         : absl::OkStatus();
-            })
+        .Add(name,
+             attach ? "Give named policies to a user or group"
+                    : "Take named policies from a user or group",
+             flags, std::bind_back(RunPolicyAttach, attach), CheckUserOrGroup<NamedPolicyFlags>)
         .Positionals("NAME", &flags->names, "Named policies")
         .NoEnvironment()
         .String("--user", &flags->user, "The user")
         .String("--group", &flags->group, "The group of users")
         .Footer(absl::StrCat("Example: ballast ", name, " readwrite --user alice"));
   }
+}
+
+}  // namespace
+
+void AddIdentityChangeVerbs(client::Verbs& verbs) {
+  const auto user = std::make_shared<ChangeFlags>();
+  verbs.Add("user show", "Show a user", user, RunUserShow)
+      .Positional("NAME", &user->target, "The user")
+      .Footer("Example: ballast user show alice");
+  AddChanges(verbs, "user", user, RunUserSet)
+      .NoEnvironment()
+      .String("--display-name", &user->name, "Shown in ACLs and listings")
+      .Secret("--secret", &user->secret,
+              "Of the access key whose id is NAME, which is created if missing")
+      .String("--create-buckets", &user->create_buckets, "yes or no: may create and own buckets")
+      .String("--manage-keys", &user->manage_keys, "yes or no: may manage access keys of their own")
+      .String("--minio-rules", &user->minio_rules, "yes or no: requests are decided as MinIO does")
+      .Footer("Example: ballast user set alice --manage-keys yes");
+  const auto key = std::make_shared<ChangeFlags>();
+  AddChanges(verbs, "key", key, RunKeySet)
+      .NoEnvironment()
+      .String("--name", &key->name, "A name for people")
+      .String("--description", &key->description, "What the key is for")
+      .String("--policy", &key->policy, "File with a policy that narrows the key; none removes it")
+      .String("--expires", &key->expires,
+              "A duration such as 12h or 90d, a date, an RFC 3339 time, or never")
+      .Secret("--secret", &key->secret, "A new secret, which also ends the key's sessions")
+      .Footer("Example: ballast key set GZ3KQ5XN7M2DPA4RWT6B --expires 90d");
+  AddNamedPolicyVerbs(verbs);
+  AddUserGroupVerbs(verbs);
 }
 
 }  // namespace ballast::s3

@@ -34,6 +34,12 @@ inline std::string DisabledKeysText(const v1::admin::RemoveKeyResponse::Created&
   return text;
 }
 
+template <typename Flags>
+absl::Status CheckUserOrGroup(const Flags& flags) {
+  if (flags.user.has_value() != flags.group.has_value()) return absl::OkStatus();
+  return absl::InvalidArgumentError("give either --user or --group");
+}
+
 // A mistyped name, or a policy that comes from a group, must not pass for a revocation.
 template <typename Names>
 absl::Status CheckDetached(const Names& wanted, const Names& detached) {

@@ -24,10 +24,9 @@
 #include "s3/integrations/oidc/provider.h"
 
 namespace ballast::s3 {
+namespace {
 
 // `ballast ldap`.
-
-namespace {
 
 constexpr char kLdapUserHelp[] = "A user's DN or login name";
 
@@ -61,8 +60,7 @@ absl::Status RunLdapPolicies(client::Command& command, const LdapFlags& flags) {
   ASSIGN_OR_RETURN(const auto response, command.Call<api::ListLdapPoliciesResponse>(request));
   if (flags.user.has_value() && response.memberships().empty())
     client::Note("no enabled directory has this user");
-  client::Table table(std::vector(3, client::Table::Align::kLeft));
-  table.Row({"kind", "DN", "policies"});
+  auto table = client::Table::Of({"kind", "DN", "policies"});
   for (const api::LdapMapping& mapping : response.mappings())
     table.Row({mapping.group() ? "group" : "user", mapping.dn(), NamesText(mapping.policies())});
   return PrintEither(command, response, table.ToString());
@@ -72,8 +70,7 @@ absl::Status RunLdapKeys(client::Command& command, const LdapFlags& flags) {
   api::ListLdapKeysRequest request;
   if (flags.user.has_value()) request.add_users(*flags.user);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::ListLdapKeysResponse>(request));
-  client::Table table(std::vector(5, client::Table::Align::kLeft));
-  table.Row({"login", "DN", "user", "state", "access keys"});
+  auto table = client::Table::Of({"login", "DN", "user", "state", "access keys"});
   for (const auto& account : response.accounts()) {
     std::vector<std::string> ids;
     for (const api::AccessKey& key : account.keys())
@@ -86,10 +83,7 @@ absl::Status RunLdapKeys(client::Command& command, const LdapFlags& flags) {
 }
 
 absl::Status RunLdapLogout(client::Command& command, const LdapFlags& flags) {
-  api::EndLdapSessionsRequest request;
-  request.set_user(flags.name);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::EndLdapSessionsResponse>(request));
-  return PrintEither(command, response, "");
+  return command.CallAndPrint(RequestFor<api::EndLdapSessionsRequest>(flags.name));
 }
 
 FlagSet& AddLdapHolderFlags(FlagSet& verb, LdapFlags& flags) {
@@ -97,50 +91,6 @@ FlagSet& AddLdapHolderFlags(FlagSet& verb, LdapFlags& flags) {
       .String("--user", &flags.user, kLdapUserHelp)
       .String("--group", &flags.group, "A group's DN");
 }
-
-}  // namespace
-
-void AddLdapVerbs(client::Verbs& verbs) {
-  const auto flags = std::make_shared<LdapFlags>();
-  verbs.Add("ldap", "Manage the policies and access keys of LDAP users and groups");
-  const auto change = [&](const std::string& name, const char* help, bool attach) -> FlagSet& {
-    FlagSet& verb = verbs.Add(
-        name, help,
-        [flags, attach](client::Command& command) {
-          return RunLdapAttach(command, *flags, attach);
-        },
-        [flags](const std::set<std::string>&) {
-          return flags->user.has_value() == flags->group.has_value()
-                     ? client::Misuse("give either --user or --group")
-                     : absl::OkStatus();
-        });
-    verb.Positionals("POLICY", &flags->policies, "Named policies")
-        .Footer("Example: ballast " + name + " readwrite --group cn=staff,dc=example,dc=com");
-    return AddLdapHolderFlags(verb, *flags);
-  };
-  change("ldap attach", "Attach named policies to a directory user or group", true)
-      .Bool("--skip-lookup", &flags->skip_lookup, "Accept the DN without asking the directory");
-  change("ldap detach", "Detach named policies; a DN need not exist any more", false);
-  AddLdapHolderFlags(verbs.Add("ldap policies", "List the users and groups that have policies",
-                               WithFlags(RunLdapPolicies, flags)),
-                     *flags)
-      .Texts("--policy", &flags->policies, "A named policy; may be repeated")
-      .Footer("Example: ballast ldap policies --user alice");
-  client::AddCreateKeyVerb(verbs, /*for_ldap=*/true);
-  verbs
-      .Add("ldap keys", "List the known directory users and their access keys",
-           WithFlags(RunLdapKeys, flags))
-      .String("--user", &flags->user, kLdapUserHelp)
-      .Environment("")
-      .Footer("Example: ballast ldap keys");
-  verbs
-      .Add("ldap logout", "End a user's STS sessions and console logins",
-           WithFlags(RunLdapLogout, flags))
-      .Positional("USER", &flags->name, kLdapUserHelp)
-      .Footer("Example: ballast ldap logout alice");
-}
-
-namespace {
 
 struct OpenIdFlags {
   api::PutOpenIdProviderRequest request;
@@ -198,7 +148,7 @@ absl::Status RunOpenIdAdd(client::Command& command, const OpenIdFlags& flags) {
   request.set_claim_userinfo(flags.claim_userinfo);
   request.set_replace(flags.replace);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::OpenIdProvider>(request));
-  return client::PrintEither(command, response, response.role_arn() + "\n");
+  return PrintEither(command, response, response.role_arn() + "\n");
 }
 
 std::string DescribeOpenIdProvider(const api::OpenIdProvider& provider) {
@@ -234,19 +184,17 @@ absl::Status RunOpenIdList(client::Command& command) {
                          : "";
   for (const api::OpenIdProvider& provider : response.providers())
     text += DescribeOpenIdProvider(provider);
-  return client::PrintEither(command, response, text);
+  return PrintEither(command, response, text);
 }
 
-absl::Status RunOpenIdRemove(client::Command& command, const std::string& name) {
-  api::RemoveOpenIdProviderRequest request;
-  request.set_name(name);
-  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveOpenIdProviderResponse>(request));
-  return client::PrintEither(command, response,
-                             absl::StrCat("removed OpenID provider ", name, " and its ",
-                                          response.removed_users(), " user(s)\n"));
+absl::Status RunOpenIdRemove(client::Command& command, const OpenIdFlags& flags) {
+  const std::string& name = flags.request.name();
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveOpenIdProviderResponse>(
+                                            RequestFor<api::RemoveOpenIdProviderRequest>(name)));
+  return PrintEither(command, response,
+                     absl::StrCat("removed OpenID provider ", name, " and its ",
+                                  response.removed_users(), " user(s)\n"));
 }
-
-}  // namespace
 
 void AddOpenIdVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<OpenIdFlags>();
@@ -254,8 +202,7 @@ void AddOpenIdVerbs(client::Verbs& verbs) {
   verbs.Add("openid", "Add, list and remove OpenID Connect providers");
   auto& add = verbs.Add("openid add",
                         "Add a provider for the console's login and for STS, and print its role",
-                        WithFlags(RunOpenIdAdd, flags),
-                        [flags](const std::set<std::string>&) { return CheckOpenIdFlags(*flags); });
+                        flags, RunOpenIdAdd, CheckOpenIdFlags);
   add.Positional("NAME", request.mutable_name(), "1 to 64 letters, digits, hyphens and underscores")
       .NoEnvironment()
       .String("--config-url", request.mutable_config_url(),
@@ -287,15 +234,43 @@ void AddOpenIdVerbs(client::Verbs& verbs) {
       .Footer(
           "Example: ballast openid add sso --client-id ballast --config-url "
           "https://id.example.com/.well-known/openid-configuration");
-  verbs.Add("openid list", "List the providers, without secrets", RunOpenIdList)
-      .Footer("Example: ballast openid list");
+  verbs.AddPlain("openid list", "List the providers, without secrets", RunOpenIdList);
   verbs
-      .Add("openid remove", "Remove a provider with its sessions, users and their keys",
-           [flags](client::Command& command) {
-             return RunOpenIdRemove(command, flags->request.name());
-           })
+      .Add("openid remove", "Remove a provider with its sessions, users and their keys", flags,
+           RunOpenIdRemove)
       .Positional("NAME", request.mutable_name(), "Its name")
       .Footer("Example: ballast openid remove sso");
+}
+
+}  // namespace
+
+void AddLdapVerbs(client::Verbs& verbs) {
+  AddOpenIdVerbs(verbs);
+  const auto flags = std::make_shared<LdapFlags>();
+  verbs.Add("ldap", "Manage the policies and access keys of LDAP users and groups");
+  const auto change = [&](const std::string& name, const char* help, bool attach) -> FlagSet& {
+    FlagSet& verb = verbs.Add(name, help, flags, std::bind_back(RunLdapAttach, attach),
+                              CheckUserOrGroup<LdapFlags>);
+    verb.Positionals("POLICY", &flags->policies, "Named policies")
+        .Footer("Example: ballast " + name + " readwrite --group cn=staff,dc=example,dc=com");
+    return AddLdapHolderFlags(verb, *flags);
+  };
+  change("ldap attach", "Attach named policies to a directory user or group", true)
+      .Bool("--skip-lookup", &flags->skip_lookup, "Accept the DN without asking the directory");
+  change("ldap detach", "Detach named policies; a DN need not exist any more", false);
+  AddLdapHolderFlags(verbs.Add("ldap policies", "List the users and groups that have policies",
+                               flags, RunLdapPolicies),
+                     *flags)
+      .Texts("--policy", &flags->policies, "A named policy; may be repeated")
+      .Footer("Example: ballast ldap policies --user alice");
+  client::AddCreateKeyVerb(verbs, /*for_ldap=*/true);
+  verbs.Add("ldap keys", "List the known directory users and their access keys", flags, RunLdapKeys)
+      .String("--user", &flags->user, kLdapUserHelp)
+      .Environment("")
+      .Footer("Example: ballast ldap keys");
+  verbs.Add("ldap logout", "End a user's STS sessions and console logins", flags, RunLdapLogout)
+      .Positional("USER", &flags->name, kLdapUserHelp)
+      .Footer("Example: ballast ldap logout alice");
 }
 
 }  // namespace ballast::s3

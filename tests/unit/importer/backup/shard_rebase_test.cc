@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "importer/backup/restore.h"
 
+#include "services/master/metadata/shard/shard_rebase.h"
 #include "tests/unit/importer/backup/sample_backup.h"
 
 namespace ballast::backup {
 namespace {
+
+using master::RebaseShard;
+using master::ShardHistory;
 
 class ShardRebaseTest : public ::testing::Test, public master::TestMachine {
  protected:

@@ -21,7 +21,7 @@ using ::testing::HasSubstr;
 using ::testing::Pair;
 
 CliOptions Parsed(const std::vector<std::string>& arguments) {
-  const CliParse parse = ParseCliWith(arguments, AddDiskStateVerbs);
+  const CliParse parse = ParseCli(arguments, AddDiskStateVerbs);
   EXPECT_TRUE(parse.proceed) << parse.text;
   EXPECT_TRUE(parse.run) << "a verb without code";
   return parse.options;
@@ -313,7 +313,7 @@ TEST(CliOptionsTest, MisuseIsOneLineAndExitStatusTwo) {
       {"status", "--cluster", "nowhere"},
   };
   for (const auto& arguments : cases) {
-    const CliParse parse = ParseCliWith(arguments, AddDiskStateVerbs);
+    const CliParse parse = ParseCli(arguments, AddDiskStateVerbs);
     const std::string shown = ::testing::PrintToString(arguments);
     EXPECT_FALSE(parse.proceed) << shown;
     EXPECT_EQ(parse.exit_code, 2) << shown;
