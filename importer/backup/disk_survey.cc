@@ -116,6 +116,25 @@ absl::Status LockDirectory(FileSystem& fs, const std::string& directory, DiskSur
   return absl::OkStatus();
 }
 
+absl::StatusOr<chunkserver::ChunkHeader> ReadChunkHeader(FileSystem& fs, const std::string& path) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kRead));
+  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  std::string prefix(chunkserver::kChunkPrefixBytes, '\0');
+  RETURN_IF_ERROR(file->ReadAt(0, prefix.size(), prefix.data()).status());
+  return chunkserver::DecodeChunkPrefix(prefix, size);
+}
+
+void AddLabels(absl::string_view records, std::map<uint64_t, master::Stray>& strays) {
+  using chunkserver::kLabelRecordBytes;
+  for (; records.size() >= kLabelRecordBytes; records.remove_prefix(kLabelRecordBytes)) {
+    const absl::string_view record = records.substr(0, kLabelRecordBytes);
+    const auto stray = strays.find(chunkserver::FragmentOfLabelRecord(record).sequence());
+    if (stray != strays.end() && !stray->second.label.has_value()) {
+      stray->second.label = chunkserver::DecodeLabel(record);
+    }
+  }
+}
+
 }  // namespace
 
 std::string GroupDirectoryName(uint32_t group) {
@@ -151,29 +170,6 @@ absl::StatusOr<DiskSurvey> SurveyDisks(FileSystem& fs, const std::vector<std::st
   }
   return survey;
 }
-
-namespace {
-
-absl::StatusOr<chunkserver::ChunkHeader> ReadChunkHeader(FileSystem& fs, const std::string& path) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kRead));
-  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  std::string prefix(chunkserver::kChunkPrefixBytes, '\0');
-  RETURN_IF_ERROR(file->ReadAt(0, prefix.size(), prefix.data()).status());
-  return chunkserver::DecodeChunkPrefix(prefix, size);
-}
-
-void AddLabels(absl::string_view records, std::map<uint64_t, master::Stray>& strays) {
-  using chunkserver::kLabelRecordBytes;
-  for (; records.size() >= kLabelRecordBytes; records.remove_prefix(kLabelRecordBytes)) {
-    const absl::string_view record = records.substr(0, kLabelRecordBytes);
-    const auto stray = strays.find(chunkserver::FragmentOfLabelRecord(record).sequence());
-    if (stray != strays.end() && !stray->second.label.has_value()) {
-      stray->second.label = chunkserver::DecodeLabel(record);
-    }
-  }
-}
-
-}  // namespace
 
 struct ConvertedChunks::Unknown {
   // The chunk's bytes begin at `offset` of the file.

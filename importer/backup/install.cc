@@ -69,6 +69,19 @@ absl::StatusOr<std::vector<std::string>> SwitchOver(FileSystem& fs, const std::v
   return kept;
 }
 
+bool HasNamedEntry(const std::string& directory, const char* name) {
+  std::error_code error;
+  return exists(std::filesystem::symlink_status(JoinPath(directory, name), error));
+}
+
+// A bucket is never a file. In MinIO's oldest format an object is one, so its content decides.
+bool HasStoreAtTop(const std::string& disk) {
+  std::error_code error;
+  return std::filesystem::is_regular_file(JoinPath(disk, "mirror"), error) ||
+         !chunkserver::ServerIdentity::Peek(PosixFileSystem(), JoinPath(disk, "chunkserver"))
+              .server_id.empty();
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> InstallMetadata(
@@ -112,23 +125,6 @@ absl::StatusOr<std::string> MoveAside(FileSystem& fs, const std::string& disk,
   RETURN_IF_ERROR(MoveEntries(fs, names, disk, aside));
   return aside;
 }
-
-namespace {
-
-bool HasNamedEntry(const std::string& directory, const char* name) {
-  std::error_code error;
-  return exists(std::filesystem::symlink_status(JoinPath(directory, name), error));
-}
-
-// A bucket is never a file. In MinIO's oldest format an object is one, so its content decides.
-bool HasStoreAtTop(const std::string& disk) {
-  std::error_code error;
-  return std::filesystem::is_regular_file(JoinPath(disk, "mirror"), error) ||
-         !chunkserver::ServerIdentity::Peek(PosixFileSystem(), JoinPath(disk, "chunkserver"))
-              .server_id.empty();
-}
-
-}  // namespace
 
 bool HasMinioData(const std::string& disk) { return HasNamedEntry(disk, kMinioSystemName); }
 

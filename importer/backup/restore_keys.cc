@@ -82,6 +82,56 @@ void LeaveOnly(shardctl::ClusterRecord& record, RestoredNode node) {
                [](const auto& a, const auto& b) { return a.node_id() < b.node_id(); });
 }
 
+absl::Status Incomplete(absl::string_view reason) {
+  return absl::DataLossError(absl::StrCat("the backup is inconsistent: ", reason));
+}
+
+absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
+  shardctl::ConfigMachine machine(reader.header().shard_count());
+  RETURN_IF_ERROR(reader.ReadImages([&](const std::string& name, absl::string_view image) {
+    return machine.RestoreImage(name, image);
+  }));
+  const ShardConfig* const configuration = machine.FindConfig(machine.current_version());
+  if (configuration == nullptr) return Incomplete("it has no configuration");
+  contents.owners = configuration->owners;
+  contents.registry = machine.RegistryProto();
+  contents.has_layout = machine.cluster().has_layout();
+  contents.secured = machine.cluster().mode() != v1::SECURITY_MODE_OPEN;
+  contents.authority = machine.cluster().authority();
+  contents.sealed_authority_key = machine.cluster().sealed_authority_key();
+  contents.rotating = shardctl::IsRotating(machine.cluster());
+  for (const auto& principal : machine.cluster().principals()) {
+    contents.principals[principal.id()] = principal.public_key();
+    if (principal.revoked()) contents.revoked.insert(principal.id());
+  }
+  for (const auto& node : machine.cluster().nodes()) {
+    if (node.state() == v1::NODE_STATE_ACTIVE) contents.nodes[node.node_id()] = node.name();
+    contents.node_ids[node.principal_id()] = node.node_id();
+    for (const std::string& id : node.server_ids()) contents.machines[id] = node.name();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status VerifyMasters(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
+                           absl::FunctionRef<void(const master::Shard&)> visit) {
+  bool has_group_image = false;
+  master::MasterMachine machine(group, reader.header().shard_count());
+  RETURN_IF_ERROR(reader.ReadImages([&](const std::string& name, absl::string_view image) {
+    machine.DropShards();
+    has_group_image |= name == machine.ImageNames().front();
+    absl::Status status = machine.RestoreImage(name, image);
+    machine.ForEachShard([&](const master::Shard& shard) {
+      if (shard.owned() && owners[shard.id().value()] == group) {
+        visit(shard);
+      } else if (shard.serving()) {
+        status = Incomplete(absl::StrCat("group ", group.value(), " does not own ", name));
+      }
+    });
+    return status;
+  }));
+  return has_group_image ? absl::OkStatus() : Incomplete("a group image is missing");
+}
+
 }  // namespace
 
 Revocations RevocationsOf(const security::StoredSecurity& node, absl::Time now) {
@@ -204,60 +254,6 @@ absl::StatusOr<ControllerImage> RestoredController(absl::string_view image,
   restored.image = parsed.SerializeAsString();
   return restored;
 }
-
-namespace {
-
-absl::Status Incomplete(absl::string_view reason) {
-  return absl::DataLossError(absl::StrCat("the backup is inconsistent: ", reason));
-}
-
-absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
-  shardctl::ConfigMachine machine(reader.header().shard_count());
-  RETURN_IF_ERROR(reader.ReadImages([&](const std::string& name, absl::string_view image) {
-    return machine.RestoreImage(name, image);
-  }));
-  const ShardConfig* const configuration = machine.FindConfig(machine.current_version());
-  if (configuration == nullptr) return Incomplete("it has no configuration");
-  contents.owners = configuration->owners;
-  contents.registry = machine.RegistryProto();
-  contents.has_layout = machine.cluster().has_layout();
-  contents.secured = machine.cluster().mode() != v1::SECURITY_MODE_OPEN;
-  contents.authority = machine.cluster().authority();
-  contents.sealed_authority_key = machine.cluster().sealed_authority_key();
-  contents.rotating = shardctl::IsRotating(machine.cluster());
-  for (const auto& principal : machine.cluster().principals()) {
-    contents.principals[principal.id()] = principal.public_key();
-    if (principal.revoked()) contents.revoked.insert(principal.id());
-  }
-  for (const auto& node : machine.cluster().nodes()) {
-    if (node.state() == v1::NODE_STATE_ACTIVE) contents.nodes[node.node_id()] = node.name();
-    contents.node_ids[node.principal_id()] = node.node_id();
-    for (const std::string& id : node.server_ids()) contents.machines[id] = node.name();
-  }
-  return absl::OkStatus();
-}
-
-absl::Status VerifyMasters(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
-                           absl::FunctionRef<void(const master::Shard&)> visit) {
-  bool has_group_image = false;
-  master::MasterMachine machine(group, reader.header().shard_count());
-  RETURN_IF_ERROR(reader.ReadImages([&](const std::string& name, absl::string_view image) {
-    machine.DropShards();
-    has_group_image |= name == machine.ImageNames().front();
-    absl::Status status = machine.RestoreImage(name, image);
-    machine.ForEachShard([&](const master::Shard& shard) {
-      if (shard.owned() && owners[shard.id().value()] == group) {
-        visit(shard);
-      } else if (shard.serving()) {
-        status = Incomplete(absl::StrCat("group ", group.value(), " does not own ", name));
-      }
-    });
-    return status;
-  }));
-  return has_group_image ? absl::OkStatus() : Incomplete("a group image is missing");
-}
-
-}  // namespace
 
 absl::StatusOr<BackupContents> VerifyBackup(File& file,
                                             absl::FunctionRef<void(const master::Shard&)> visit) {

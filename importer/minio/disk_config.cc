@@ -159,6 +159,48 @@ std::string LossOf(const config::Subsystem& row, const config::Values& variables
   return "";
 }
 
+constexpr uint64_t kIdentityFileBytesMax = MiB(4);
+
+// Decrypts the object `key` of .minio.sys. Requires: minio::IsSealedByKeyService(file). UNIMPLEMENTED
+// for a wrong or missing key; DATA_LOSS. Pure.
+absl::StatusOr<std::string> OpenSealedFile(absl::string_view kms_secret_key, absl::string_view key,
+                                           absl::string_view file) {
+  using admin::minio::BodyCipher;
+  ASSIGN_OR_RETURN(const minio::SealedFile sealed,
+                   minio::OpenFileHeader(kms_secret_key, key, file));
+  auto plain = admin::minio::DecryptFragments(
+      sealed.key, sealed.nonce,
+      sealed.is_aes ? BodyCipher::kArgon2idAesGcm : BodyCipher::kArgon2idChaCha20,
+      sealed.fragments);
+  if (!plain.ok()) return absl::DataLossError("its encrypted bytes are damaged");
+  return plain;
+}
+
+absl::StatusOr<std::string> ReadIdentityFile(const std::string& key, const minio::Version& version,
+                                             const MinioDisks& disks) {
+  absl::StatusOr<std::string> bytes = minio::ReadVersion(version, kIdentityFileBytesMax);
+  RETURN_IF_ERROR(minio::ExplainAccess(bytes.status()));
+  if (minio::IsSealedByKeyService(*bytes)) return OpenSealedFile(disks.kms_secret_key, key, *bytes);
+  if (IsValidUtf8(*bytes)) return bytes;
+  absl::StatusOr<std::string> plain =
+      admin::minio::DecryptBody(absl::StrCat(disks.root_user, ":", disks.root_password), *bytes);
+  if (plain.ok()) return plain;
+  if (!absl::IsInvalidArgument(plain.status())) {
+    return absl::UnavailableError(plain.status().message());
+  }
+  return absl::PermissionDeniedError(
+      "MinIO's users and keys are encrypted with its root user and password; set MINIO_ROOT_USER "
+      "and MINIO_ROOT_PASSWORD to those that it last ran with");
+}
+
+absl::Status MasterKeyError(absl::string_view what) {
+  return absl::PermissionDeniedError(absl::StrCat(
+      "cannot read MinIO's ", what,
+      ". Set it to the value that MinIO last ran with. If MinIO uses KES (MINIO_KMS_KES_*), only "
+      "KES opens its data, even if Vault is behind it: start MinIO again, start Ballast on empty "
+      "directories, and run 'ballast import URL' with MinIO's URL"));
+}
+
 }  // namespace
 
 absl::Status CheckNothingEnds(const MinioDisks& disks, const config::Values& variables) {
@@ -229,44 +271,6 @@ absl::Status AdoptConfiguration(client::Client& client, const MinioDisks& disks,
   }
   return absl::OkStatus();
 }
-
-namespace {
-
-constexpr uint64_t kIdentityFileBytesMax = MiB(4);
-
-// Decrypts the object `key` of .minio.sys. Requires: minio::IsSealedByKeyService(file). UNIMPLEMENTED
-// for a wrong or missing key; DATA_LOSS. Pure.
-absl::StatusOr<std::string> OpenSealedFile(absl::string_view kms_secret_key, absl::string_view key,
-                                           absl::string_view file) {
-  using admin::minio::BodyCipher;
-  ASSIGN_OR_RETURN(const minio::SealedFile sealed,
-                   minio::OpenFileHeader(kms_secret_key, key, file));
-  auto plain = admin::minio::DecryptFragments(
-      sealed.key, sealed.nonce,
-      sealed.is_aes ? BodyCipher::kArgon2idAesGcm : BodyCipher::kArgon2idChaCha20,
-      sealed.fragments);
-  if (!plain.ok()) return absl::DataLossError("its encrypted bytes are damaged");
-  return plain;
-}
-
-absl::StatusOr<std::string> ReadIdentityFile(const std::string& key, const minio::Version& version,
-                                             const MinioDisks& disks) {
-  absl::StatusOr<std::string> bytes = minio::ReadVersion(version, kIdentityFileBytesMax);
-  RETURN_IF_ERROR(minio::ExplainAccess(bytes.status()));
-  if (minio::IsSealedByKeyService(*bytes)) return OpenSealedFile(disks.kms_secret_key, key, *bytes);
-  if (IsValidUtf8(*bytes)) return bytes;
-  absl::StatusOr<std::string> plain =
-      admin::minio::DecryptBody(absl::StrCat(disks.root_user, ":", disks.root_password), *bytes);
-  if (plain.ok()) return plain;
-  if (!absl::IsInvalidArgument(plain.status())) {
-    return absl::UnavailableError(plain.status().message());
-  }
-  return absl::PermissionDeniedError(
-      "MinIO's users and keys are encrypted with its root user and password; set MINIO_ROOT_USER "
-      "and MINIO_ROOT_PASSWORD to those that it last ran with");
-}
-
-}  // namespace
 
 absl::StatusOr<api::Identities> ReadDiskIdentities(const minio::Deployment& deployment,
                                                    const MinioDisks& disks, Report& report,
@@ -343,18 +347,6 @@ void ApplyServerConfig(const minio::Deployment& deployment, const MinioDisks& di
         "it is disabled, because MinIO's root access is off or unknown; see 'ballast key enable'");
   }
 }
-
-namespace {
-
-absl::Status MasterKeyError(absl::string_view what) {
-  return absl::PermissionDeniedError(absl::StrCat(
-      "cannot read MinIO's ", what,
-      ". Set it to the value that MinIO last ran with. If MinIO uses KES (MINIO_KMS_KES_*), only "
-      "KES opens its data, even if Vault is behind it: start MinIO again, start Ballast on empty "
-      "directories, and run 'ballast import URL' with MinIO's URL"));
-}
-
-}  // namespace
 
 absl::Status CheckMasterKey(const minio::Deployment& deployment, const MinioDisks& disks) {
   if (disks.kms_secret_key.empty() && disks.skips_locked) return absl::OkStatus();

@@ -15,30 +15,6 @@ namespace {
 
 constexpr uint64_t kExamplesMax = 10;
 
-}  // namespace
-
-void Remarks::Add(const std::string& remark, const std::string& subject) {
-  const absl::MutexLock lock(&mu_);
-  Subjects& subjects = remarks_[remark];
-  if (++subjects.count > kExamplesMax) return;
-  absl::StrAppend(&subjects.examples, subjects.count == 1 ? "" : ", ", PrintableKey(subject));
-}
-
-std::vector<std::string> Remarks::Lines() const {
-  const absl::MutexLock lock(&mu_);
-  std::vector<std::string> lines;
-  lines.reserve(remarks_.size());
-  for (const auto& [remark, subjects] : remarks_) {
-    lines.push_back(absl::StrCat(remark, ": ", subjects.examples,
-                                 subjects.count > kExamplesMax
-                                     ? absl::StrCat(" and ", subjects.count - kExamplesMax, " more")
-                                     : ""));
-  }
-  return lines;
-}
-
-namespace {
-
 absl::Status AdoptNewestCatalog(const std::string& sealing_key, CopySource& source) {
   Description newest;
   absl::Status read =
@@ -73,6 +49,26 @@ absl::StatusOr<std::map<std::string, CopySource>> ListSources(s3::importer::Stor
 }
 
 }  // namespace
+
+void Remarks::Add(const std::string& remark, const std::string& subject) {
+  const absl::MutexLock lock(&mu_);
+  Subjects& subjects = remarks_[remark];
+  if (++subjects.count > kExamplesMax) return;
+  absl::StrAppend(&subjects.examples, subjects.count == 1 ? "" : ", ", PrintableKey(subject));
+}
+
+std::vector<std::string> Remarks::Lines() const {
+  const absl::MutexLock lock(&mu_);
+  std::vector<std::string> lines;
+  lines.reserve(remarks_.size());
+  for (const auto& [remark, subjects] : remarks_) {
+    lines.push_back(absl::StrCat(remark, ": ", subjects.examples,
+                                 subjects.count > kExamplesMax
+                                     ? absl::StrCat(" and ", subjects.count - kExamplesMax, " more")
+                                     : ""));
+  }
+  return lines;
+}
 
 absl::StatusOr<CopySource> OpenCopySource(s3::importer::Store& store,
                                           const std::string& sealing_key,

@@ -135,6 +135,47 @@ absl::Status SetLifecycleClockBack(const RestoreJob& job, const StorePlan& plan)
       .status();
 }
 
+bool MentionsObjectTags(const std::string& text) {
+  return absl::StrContains(absl::AsciiStrToLower(text), "existingobjecttag");
+}
+
+void PlanBucket(const s3::Bucket& bucket, const s3::StoreRule& rule,
+                const std::map<uint64_t, const BucketCopy*>& copies, StorePlan& plan,
+                std::set<std::string>& other_copies, Tally& tally) {
+  if (bucket.state == s3::Bucket::State::kDeleted) return;
+  if (!bucket.view.empty() || !bucket.snapshots.empty())
+    tally.notes.Add("snapshots and views are not restored", bucket.name);
+  if (!bucket.fork.empty()) tally.notes.Add("forks are not replicated or restored", bucket.name);
+  if (!bucket.view.empty() || !bucket.fork.empty()) return;
+  BucketPlan one{.settings = bucket, .tags_decide_access = MentionsObjectTags(bucket.policy)};
+  bool is_excluded = false;
+  const s3::Replication replication =
+      s3::ParseReplication(bucket.replication).value_or(s3::Replication());
+  for (const s3::ReplicationTarget& target : replication.targets) {
+    if (!target.from_all) {
+      tally.notes.Add(absl::StrCat("add their replication to '", target.destination, "' again"),
+                      bucket.name);
+    } else if (target.destination != rule.destination) {
+      other_copies.insert(target.destination);
+    } else if (target.rules.empty()) {
+      is_excluded = true;
+    } else if (copies.contains(target.id)) {
+      one.copy = copies.at(target.id);
+      one.remote_bucket = target.remote_bucket;
+    }
+  }
+  if (bucket.name == kUnbucketed && one.copy == nullptr) {
+    one.remote_bucket = kUnbucketed;  // it has only deleted objects
+  } else if (is_excluded) {
+    tally.notes.Add("empty because they were excluded from replication", bucket.name);
+  } else {
+    const uint64_t complete = one.copy == nullptr ? 0 : one.copy->complete_unix_ms();
+    if (complete == 0) tally.gaps.Add("the first copy had not finished", bucket.name);
+    plan.complete_unix_ms = std::min(plan.complete_unix_ms, complete);
+  }
+  plan.buckets.push_back(std::move(one));
+}
+
 }  // namespace
 
 absl::StatusOr<NewStore::Stage> NewStore::Check() {
@@ -266,51 +307,6 @@ absl::Status NewStore::Finish(const StorePlan& plan, Tally& tally) {
   RETURN_IF_ERROR(store(RecordStep::kAdmissions));
   return Record(Stage::kDone);
 }
-
-namespace {
-
-bool MentionsObjectTags(const std::string& text) {
-  return absl::StrContains(absl::AsciiStrToLower(text), "existingobjecttag");
-}
-
-void PlanBucket(const s3::Bucket& bucket, const s3::StoreRule& rule,
-                const std::map<uint64_t, const BucketCopy*>& copies, StorePlan& plan,
-                std::set<std::string>& other_copies, Tally& tally) {
-  if (bucket.state == s3::Bucket::State::kDeleted) return;
-  if (!bucket.view.empty() || !bucket.snapshots.empty())
-    tally.notes.Add("snapshots and views are not restored", bucket.name);
-  if (!bucket.fork.empty()) tally.notes.Add("forks are not replicated or restored", bucket.name);
-  if (!bucket.view.empty() || !bucket.fork.empty()) return;
-  BucketPlan one{.settings = bucket, .tags_decide_access = MentionsObjectTags(bucket.policy)};
-  bool is_excluded = false;
-  const s3::Replication replication =
-      s3::ParseReplication(bucket.replication).value_or(s3::Replication());
-  for (const s3::ReplicationTarget& target : replication.targets) {
-    if (!target.from_all) {
-      tally.notes.Add(absl::StrCat("add their replication to '", target.destination, "' again"),
-                      bucket.name);
-    } else if (target.destination != rule.destination) {
-      other_copies.insert(target.destination);
-    } else if (target.rules.empty()) {
-      is_excluded = true;
-    } else if (copies.contains(target.id)) {
-      one.copy = copies.at(target.id);
-      one.remote_bucket = target.remote_bucket;
-    }
-  }
-  if (bucket.name == kUnbucketed && one.copy == nullptr) {
-    one.remote_bucket = kUnbucketed;  // it has only deleted objects
-  } else if (is_excluded) {
-    tally.notes.Add("empty because they were excluded from replication", bucket.name);
-  } else {
-    const uint64_t complete = one.copy == nullptr ? 0 : one.copy->complete_unix_ms();
-    if (complete == 0) tally.gaps.Add("the first copy had not finished", bucket.name);
-    plan.complete_unix_ms = std::min(plan.complete_unix_ms, complete);
-  }
-  plan.buckets.push_back(std::move(one));
-}
-
-}  // namespace
 
 absl::StatusOr<StorePlan> PlanStore(const Description& description, bool with_deleted,
                                     Tally& tally) {

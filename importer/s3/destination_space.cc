@@ -151,6 +151,17 @@ DestinationSpace SpaceOfStatus(const api::GetStatusResponse& status,
   return space;
 }
 
+absl::Status CheckNoneOf(const client::Redundancy& redundancy,
+                         std::initializer_list<v1::Finding::Code> codes) {
+  for (const v1::Finding& finding : redundancy.findings) {
+    if (finding.severity() >= v1::Finding::SEVERITY_DEGRADED &&
+        std::find(codes.begin(), codes.end(), finding.code()) != codes.end()) {
+      return absl::UnavailableError("the conversion needs full redundancy: " + finding.text());
+    }
+  }
+  return redundancy.known ? absl::OkStatus() : absl::UnavailableError(redundancy.text);
+}
+
 }  // namespace
 
 Volume VolumeOf(uint64_t free_bytes, uint64_t capacity_bytes) {
@@ -192,21 +203,6 @@ absl::StatusOr<DestinationSpace> MeasureSettledDestination(
   }
   return space;
 }
-
-namespace {
-
-absl::Status CheckNoneOf(const client::Redundancy& redundancy,
-                         std::initializer_list<v1::Finding::Code> codes) {
-  for (const v1::Finding& finding : redundancy.findings) {
-    if (finding.severity() >= v1::Finding::SEVERITY_DEGRADED &&
-        std::find(codes.begin(), codes.end(), finding.code()) != codes.end()) {
-      return absl::UnavailableError("the conversion needs full redundancy: " + finding.text());
-    }
-  }
-  return redundancy.known ? absl::OkStatus() : absl::UnavailableError(redundancy.text);
-}
-
-}  // namespace
 
 absl::Status CheckFormed(const client::Redundancy& redundancy) {
   using v1::Finding;

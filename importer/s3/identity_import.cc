@@ -462,6 +462,15 @@ std::string RootUserOf(const admin::minio::ArchiveFiles& files, const StoreOptio
   return source.key_id;
 }
 
+absl::Status CallIfSupported(const StoreJob& job, const api::RecordOriginRequest& request,
+                             api::RecordOriginResponse& response) {
+  if (job.admin == nullptr || job.origin.empty()) return absl::OkStatus();
+  absl::Status status = job.admin(request, response);
+  const bool lacks_method =
+      absl::IsUnimplemented(status) || absl::IsNotFound(status) || absl::IsPermissionDenied(status);
+  return lacks_method ? absl::OkStatus() : status;
+}
+
 }  // namespace
 
 absl::StatusOr<api::Identities> FetchIdentities(const StoreJob& job, const StoreOptions& source) {
@@ -513,19 +522,6 @@ void ImportSourceIdentities(const StoreJob& job, const StoreOptions& source) {
   job.report.AddFailure("", "", "",
                         absl::StrCat(kIdentitiesSubject, " may have been revoked: ", reason));
 }
-
-namespace {
-
-absl::Status CallIfSupported(const StoreJob& job, const api::RecordOriginRequest& request,
-                             api::RecordOriginResponse& response) {
-  if (job.admin == nullptr || job.origin.empty()) return absl::OkStatus();
-  absl::Status status = job.admin(request, response);
-  const bool lacks_method =
-      absl::IsUnimplemented(status) || absl::IsNotFound(status) || absl::IsPermissionDenied(status);
-  return lacks_method ? absl::OkStatus() : status;
-}
-
-}  // namespace
 
 std::string OriginOfDeployment(const std::string& minio_id) { return "disks " + minio_id; }
 

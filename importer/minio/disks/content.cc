@@ -196,38 +196,6 @@ class ContentStream {
   uint64_t left_in_part_ = 0;
 };
 
-}  // namespace
-
-absl::StatusOr<Content> DescribeContent(const Record& record, absl::string_view path,
-                                        const std::string& master_key) {
-  Content content;
-  if (!record.has_bytes()) return content;
-  content.etag = std::string(ValueOf(record.user, "etag"));
-  content.is_compressed = record.system.contains("compression");
-  const absl::string_view method = ValueOf(record.system, "compression");
-  if (content.is_compressed && method != "klauspost/compress/s2" && method != "golang/snappy/LZ77")
-    return absl::UnimplementedError("it is compressed in a format that this release does not know");
-  if (IsEncryptedRecord(record)) {
-    RETURN_IF_ERROR(DescribeEncrypted(record, absl::StripSuffix(path, "/"), master_key, content));
-  } else {
-    content.headers = ChecksumHeaders(record);
-  }
-  for (const Part& part : record.coding.parts) {
-    const std::optional<uint64_t> size = PlainSizeOfPart(record, content, part);
-    if (!size.has_value()) return absl::DataLossError("the size of a part is invalid");
-    content.size_bytes += content.parts.emplace_back(*size);
-  }
-  return content;
-}
-
-ByteStream ReadContent(const Version& version, const Content& content, uint64_t offset,
-                       uint64_t size_bytes) {
-  if (content.key.empty() && !content.is_compressed) return ReadStored(version, offset, size_bytes);
-  return ContentStream(version, content, offset, size_bytes);
-}
-
-namespace {
-
 constexpr size_t kS2BlockBytesMax = MiB(4);
 constexpr size_t kS2ChecksumBytes = 4;
 constexpr uint8_t kS2Compressed = 0;
@@ -353,7 +321,49 @@ class S2Stream {
   bool identified_ = false;
 };
 
+static_assert(std::endian::native == std::endian::little);
+alignas(32) constexpr highwayhash::HHKey kHashKey = {0xcd8a238efa34e74b, 0x528596bbe6833e26,
+                                                     0x14449fa35d930f04, 0xa036de22139de097};
+constexpr size_t kTableBytes = 32;  // of ISA-L, for each coefficient
+
+// Appends 1, x, x^2 and so on.
+void AppendPowers(uint32_t x, size_t count, std::vector<unsigned char>& matrix) {
+  unsigned char power = 1;
+  for (size_t i = 0; i < count; ++i) {
+    matrix.push_back(power);
+    power = gf_mul(power, static_cast<unsigned char>(x));
+  }
+}
+
 }  // namespace
+
+absl::StatusOr<Content> DescribeContent(const Record& record, absl::string_view path,
+                                        const std::string& master_key) {
+  Content content;
+  if (!record.has_bytes()) return content;
+  content.etag = std::string(ValueOf(record.user, "etag"));
+  content.is_compressed = record.system.contains("compression");
+  const absl::string_view method = ValueOf(record.system, "compression");
+  if (content.is_compressed && method != "klauspost/compress/s2" && method != "golang/snappy/LZ77")
+    return absl::UnimplementedError("it is compressed in a format that this release does not know");
+  if (IsEncryptedRecord(record)) {
+    RETURN_IF_ERROR(DescribeEncrypted(record, absl::StripSuffix(path, "/"), master_key, content));
+  } else {
+    content.headers = ChecksumHeaders(record);
+  }
+  for (const Part& part : record.coding.parts) {
+    const std::optional<uint64_t> size = PlainSizeOfPart(record, content, part);
+    if (!size.has_value()) return absl::DataLossError("the size of a part is invalid");
+    content.size_bytes += content.parts.emplace_back(*size);
+  }
+  return content;
+}
+
+ByteStream ReadContent(const Version& version, const Content& content, uint64_t offset,
+                       uint64_t size_bytes) {
+  if (content.key.empty() && !content.is_compressed) return ReadStored(version, offset, size_bytes);
+  return ContentStream(version, content, offset, size_bytes);
+}
 
 bool DecodeS2Block(absl::string_view block, std::string& out) {
   return S2BlockDecoder(block, out).Decode();
@@ -459,24 +469,6 @@ absl::StatusOr<std::string> ReadVersion(const Version& version, uint64_t bytes_m
   }
   return ReadStream(ReadStored(version, 0, size), size);
 }
-
-namespace {
-
-static_assert(std::endian::native == std::endian::little);
-alignas(32) constexpr highwayhash::HHKey kHashKey = {0xcd8a238efa34e74b, 0x528596bbe6833e26,
-                                                     0x14449fa35d930f04, 0xa036de22139de097};
-constexpr size_t kTableBytes = 32;  // of ISA-L, for each coefficient
-
-// Appends 1, x, x^2 and so on.
-void AppendPowers(uint32_t x, size_t count, std::vector<unsigned char>& matrix) {
-  unsigned char power = 1;
-  for (size_t i = 0; i < count; ++i) {
-    matrix.push_back(power);
-    power = gf_mul(power, static_cast<unsigned char>(x));
-  }
-}
-
-}  // namespace
 
 std::string HashOfShard(absl::string_view shard) {
   alignas(32) highwayhash::HHResult256 hash;

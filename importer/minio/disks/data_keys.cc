@@ -142,46 +142,6 @@ std::string UnwrapDataKey(const std::string& master, std::string wrapped,
   return opened ? plain : "";
 }
 
-}  // namespace
-
-std::string FromBase64(absl::string_view text) {
-  std::string bytes;
-  return absl::Base64Unescape(text, &bytes) ? bytes : "";
-}
-
-absl::StatusOr<std::string> OpenDataKey(const std::string& kms_secret_key, absl::string_view key_id,
-                                        const std::string& sealed, const KeyContext& context) {
-  const std::string master = FromBase64(kms_secret_key.substr(kms_secret_key.find(':') + 1));
-  // The name counts too, because copies under SSE-KMS are written with it.
-  if (key_id.empty() || absl::StartsWith(kms_secret_key, absl::StrCat(key_id, ":"))) {
-    if (std::string key = UnwrapDataKey(master, sealed, context); !key.empty()) return key;
-  }
-  const std::string text = absl::StrCat(
-      "it is encrypted with the key '", PrintableText(key_id.substr(0, kShownKeyIdBytesMax)),
-      "', and MINIO_KMS_SECRET_KEY", kms_secret_key.empty() ? " is not set" : " holds another key");
-  return WithErrorCode(absl::UnimplementedError(text), kNeedsMasterKeyCode);
-}
-
-absl::StatusOr<SealedFile> OpenFileHeader(absl::string_view kms_secret_key, absl::string_view key,
-                                          absl::string_view file) {
-  const absl::string_view text = file.substr(kSealedPrefixBytes, LittleEndian(file.substr(1, 4)));
-  const auto header = nlohmann::json::parse(text.begin(), text.end(), nullptr, false);
-  if (!header.is_object()) return absl::DataLossError("its encryption header is damaged");
-  const auto open = [&](const std::string& path) {
-    return OpenDataKey(std::string(kms_secret_key), StringMember(header, "keyid"),
-                       FromBase64(StringMember(header, "kmskey")),
-                       KeyContext{{kSystemBucket, path}});
-  };
-  absl::StatusOr<std::string> data_key = open(absl::StrCat(kSystemBucket, "/", key));
-  if (!data_key.ok()) data_key = open(std::string(key));
-  RETURN_IF_ERROR(data_key.status());
-  return SealedFile{*std::move(data_key), FromBase64(StringMember(header, "nonce")),
-                    StringMember(header, "algorithm") == "AES-256-GCM",
-                    file.substr(kSealedPrefixBytes + text.size())};
-}
-
-namespace {
-
 constexpr size_t kPackageHeaderBytes = 16;
 constexpr size_t kPackagePlainBytes = KiB(64);
 constexpr char kDareVersion = 0x20;
@@ -228,6 +188,42 @@ class DareStream {
 };
 
 }  // namespace
+
+std::string FromBase64(absl::string_view text) {
+  std::string bytes;
+  return absl::Base64Unescape(text, &bytes) ? bytes : "";
+}
+
+absl::StatusOr<std::string> OpenDataKey(const std::string& kms_secret_key, absl::string_view key_id,
+                                        const std::string& sealed, const KeyContext& context) {
+  const std::string master = FromBase64(kms_secret_key.substr(kms_secret_key.find(':') + 1));
+  // The name counts too, because copies under SSE-KMS are written with it.
+  if (key_id.empty() || absl::StartsWith(kms_secret_key, absl::StrCat(key_id, ":"))) {
+    if (std::string key = UnwrapDataKey(master, sealed, context); !key.empty()) return key;
+  }
+  const std::string text = absl::StrCat(
+      "it is encrypted with the key '", PrintableText(key_id.substr(0, kShownKeyIdBytesMax)),
+      "', and MINIO_KMS_SECRET_KEY", kms_secret_key.empty() ? " is not set" : " holds another key");
+  return WithErrorCode(absl::UnimplementedError(text), kNeedsMasterKeyCode);
+}
+
+absl::StatusOr<SealedFile> OpenFileHeader(absl::string_view kms_secret_key, absl::string_view key,
+                                          absl::string_view file) {
+  const absl::string_view text = file.substr(kSealedPrefixBytes, LittleEndian(file.substr(1, 4)));
+  const auto header = nlohmann::json::parse(text.begin(), text.end(), nullptr, false);
+  if (!header.is_object()) return absl::DataLossError("its encryption header is damaged");
+  const auto open = [&](const std::string& path) {
+    return OpenDataKey(std::string(kms_secret_key), StringMember(header, "keyid"),
+                       FromBase64(StringMember(header, "kmskey")),
+                       KeyContext{{kSystemBucket, path}});
+  };
+  absl::StatusOr<std::string> data_key = open(absl::StrCat(kSystemBucket, "/", key));
+  if (!data_key.ok()) data_key = open(std::string(key));
+  RETURN_IF_ERROR(data_key.status());
+  return SealedFile{*std::move(data_key), FromBase64(StringMember(header, "nonce")),
+                    StringMember(header, "algorithm") == "AES-256-GCM",
+                    file.substr(kSealedPrefixBytes + text.size())};
+}
 
 ByteStream Decrypted(std::string key, ByteStream stored) {
   return DareStream(std::move(key), std::move(stored));

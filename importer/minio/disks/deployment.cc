@@ -103,6 +103,92 @@ absl::string_view AfterVersion(absl::string_view file) {
   return absl::ConsumePrefix(&file, absl::string_view("\1\0\1\0", 4)) ? file : "";
 }
 
+std::optional<config::Values> ValuesOfTarget(const nlohmann::json& pairs) {
+  config::Values values;
+  for (const nlohmann::json& pair : pairs) {
+    for (const char* name : {"key", "value"}) {
+      if (!pair.contains(name) || !pair[name].is_string()) return std::nullopt;
+    }
+    values[pair["key"].get<std::string>()] = pair["value"].get<std::string>();
+  }
+  return values;
+}
+
+using Json = nlohmann::json;
+
+constexpr int kIdentityDepthMax = 32;
+
+struct IdentityPlace {
+  absl::string_view prefix;
+  absl::string_view suffix;
+  absl::string_view archive_file;
+  IdentityKind kind = IdentityKind::kRights;
+};
+constexpr IdentityPlace kIdentityPlaces[] = {
+    {"users/", "/identity.json", "users", IdentityKind::kCredentials},
+    {"service-accounts/", "/identity.json", "svcaccts", IdentityKind::kCredentials},
+    {"groups/", "/members.json", "groups"},
+    {"policies/", "/policy.json", "policies"},
+    {"policydb/users/", ".json", "user_mappings"},
+    {"policydb/groups/", ".json", "group_mappings"},
+    {"policydb/sts-users/", ".json", "stsuser_mappings"}};
+
+// Null if there is none. Otherwise `key` becomes the name of the user, key, group or policy.
+const IdentityPlace* FindPlace(absl::string_view& key) {
+  for (const IdentityPlace& place : kIdentityPlaces) {
+    absl::string_view name = key;
+    if (absl::ConsumePrefix(&name, kIdentityPrefix) && absl::ConsumePrefix(&name, place.prefix) &&
+        absl::ConsumeSuffix(&name, place.suffix)) {
+      key = name;
+      return &place;
+    }
+  }
+  return nullptr;
+}
+
+absl::StatusOr<Json> ParseObject(absl::string_view text, absl::string_view what) {
+  bool is_too_deep = false;
+  const auto keep = [&](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
+    is_too_deep |= depth > kIdentityDepthMax;
+    return !is_too_deep;
+  };
+  Json json = Json::parse(text.begin(), text.end(), keep, false);
+  if (json.is_object() && !is_too_deep) return json;
+  if (json.is_discarded()) return absl::DataLossError(InvalidJsonText(what, text));
+  return absl::DataLossError(absl::StrCat(what, " is not a JSON object"));
+}
+
+absl::StatusOr<Json> ClaimsOf(const Json& token) {
+  const std::vector<std::string> pieces =
+      absl::StrSplit(token.is_string() ? token.get<std::string>() : "", '.');
+  std::string text;
+  if (pieces.size() != 3 || !absl::WebSafeBase64Unescape(pieces[1], &text)) {
+    return absl::DataLossError("its session token, which holds its policy, is malformed");
+  }
+  ASSIGN_OR_RETURN(Json claims, ParseObject(text, "the payload of its session token"));
+  if (claims["sa-policy"] != "inherited-policy" && !claims.contains("sessionPolicy")) {
+    return absl::DataLossError("its session token lacks its policy");
+  }
+  return claims;
+}
+
+absl::StatusOr<Json> ArchiveEntry(absl::string_view archive_file, Json stored) {
+  // The first releases stored a policy without its dates.
+  if (archive_file == "policies" && stored.contains("Policy")) return Json(stored["Policy"]);
+  if (archive_file != "users" && archive_file != "svcaccts") return stored;
+  Json entry = stored["credentials"];
+  if (!entry.is_object()) return absl::DataLossError("it has no credentials");
+  if (archive_file == "users") {
+    entry["status"] =
+        entry["status"] == "off" || entry["status"] == "disabled" ? "disabled" : "enabled";
+    return entry;
+  }
+  ASSIGN_OR_RETURN(Json claims, ClaimsOf(entry["sessionToken"]));
+  entry["claims"] = std::move(claims);
+  entry["parent"] = Json(entry["parentUser"]);
+  return entry;
+}
+
 }  // namespace
 
 absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths, DiskFiles* files) {
@@ -258,21 +344,6 @@ absl::StatusOr<BucketSettings> ParseBucketSettings(absl::string_view file) {
   return settings;
 }
 
-namespace {
-
-std::optional<config::Values> ValuesOfTarget(const nlohmann::json& pairs) {
-  config::Values values;
-  for (const nlohmann::json& pair : pairs) {
-    for (const char* name : {"key", "value"}) {
-      if (!pair.contains(name) || !pair[name].is_string()) return std::nullopt;
-    }
-    values[pair["key"].get<std::string>()] = pair["value"].get<std::string>();
-  }
-  return values;
-}
-
-}  // namespace
-
 absl::StatusOr<ServerConfig> ParseServerConfig(absl::string_view file) {
   const absl::Status malformed = absl::DataLossError("config.json has an unknown form");
   const auto json = nlohmann::json::parse(file.begin(), file.end(), nullptr, false);
@@ -291,85 +362,6 @@ absl::StatusOr<ServerConfig> ParseServerConfig(absl::string_view file) {
       config::ParseSwitch(config::ValueOf(settings, "api", "root_access")).value_or(true),
       config::Normalize(settings)};
 }
-
-namespace {
-
-using Json = nlohmann::json;
-
-constexpr int kIdentityDepthMax = 32;
-
-struct IdentityPlace {
-  absl::string_view prefix;
-  absl::string_view suffix;
-  absl::string_view archive_file;
-  IdentityKind kind = IdentityKind::kRights;
-};
-constexpr IdentityPlace kIdentityPlaces[] = {
-    {"users/", "/identity.json", "users", IdentityKind::kCredentials},
-    {"service-accounts/", "/identity.json", "svcaccts", IdentityKind::kCredentials},
-    {"groups/", "/members.json", "groups"},
-    {"policies/", "/policy.json", "policies"},
-    {"policydb/users/", ".json", "user_mappings"},
-    {"policydb/groups/", ".json", "group_mappings"},
-    {"policydb/sts-users/", ".json", "stsuser_mappings"}};
-
-// Null if there is none. Otherwise `key` becomes the name of the user, key, group or policy.
-const IdentityPlace* FindPlace(absl::string_view& key) {
-  for (const IdentityPlace& place : kIdentityPlaces) {
-    absl::string_view name = key;
-    if (absl::ConsumePrefix(&name, kIdentityPrefix) && absl::ConsumePrefix(&name, place.prefix) &&
-        absl::ConsumeSuffix(&name, place.suffix)) {
-      key = name;
-      return &place;
-    }
-  }
-  return nullptr;
-}
-
-absl::StatusOr<Json> ParseObject(absl::string_view text, absl::string_view what) {
-  bool is_too_deep = false;
-  const auto keep = [&](int depth, Json::parse_event_t /*event*/, Json& /*parsed*/) {
-    is_too_deep |= depth > kIdentityDepthMax;
-    return !is_too_deep;
-  };
-  Json json = Json::parse(text.begin(), text.end(), keep, false);
-  if (json.is_object() && !is_too_deep) return json;
-  if (json.is_discarded()) return absl::DataLossError(InvalidJsonText(what, text));
-  return absl::DataLossError(absl::StrCat(what, " is not a JSON object"));
-}
-
-absl::StatusOr<Json> ClaimsOf(const Json& token) {
-  const std::vector<std::string> pieces =
-      absl::StrSplit(token.is_string() ? token.get<std::string>() : "", '.');
-  std::string text;
-  if (pieces.size() != 3 || !absl::WebSafeBase64Unescape(pieces[1], &text)) {
-    return absl::DataLossError("its session token, which holds its policy, is malformed");
-  }
-  ASSIGN_OR_RETURN(Json claims, ParseObject(text, "the payload of its session token"));
-  if (claims["sa-policy"] != "inherited-policy" && !claims.contains("sessionPolicy")) {
-    return absl::DataLossError("its session token lacks its policy");
-  }
-  return claims;
-}
-
-absl::StatusOr<Json> ArchiveEntry(absl::string_view archive_file, Json stored) {
-  // The first releases stored a policy without its dates.
-  if (archive_file == "policies" && stored.contains("Policy")) return Json(stored["Policy"]);
-  if (archive_file != "users" && archive_file != "svcaccts") return stored;
-  Json entry = stored["credentials"];
-  if (!entry.is_object()) return absl::DataLossError("it has no credentials");
-  if (archive_file == "users") {
-    entry["status"] =
-        entry["status"] == "off" || entry["status"] == "disabled" ? "disabled" : "enabled";
-    return entry;
-  }
-  ASSIGN_OR_RETURN(Json claims, ClaimsOf(entry["sessionToken"]));
-  entry["claims"] = std::move(claims);
-  entry["parent"] = Json(entry["parentUser"]);
-  return entry;
-}
-
-}  // namespace
 
 IdentityKind KindOfIdentityFile(absl::string_view key) {
   const IdentityPlace* place = FindPlace(key);

@@ -182,93 +182,12 @@ void AttachInlineShards(absl::string_view bytes, std::vector<Record>& records) {
   }
 }
 
-}  // namespace
-
-absl::StatusOr<std::vector<Record>> ParseXlMeta(absl::string_view file) {
-  if (!absl::ConsumePrefix(&file, "XL2 ") || file.size() < 4) {
-    return DamagedMeta("does not start with XL2");
-  }
-  if (!absl::ConsumePrefix(&file, absl::string_view("\1\0\3\0", 4))) {
-    const bool is_older = file[0] == '1' || (file[0] == 1 && file[2] >= 0 && file[2] < 3);
-    return absl::UnimplementedError(
-        is_older ? "it has the format of MinIO before November 2021"
-                 : "its xl.meta has a format that this release does not know");
-  }
-  PackedReader reader(file);
-  const absl::string_view versions = BytesOf(reader.Next());
-  const auto checksum = static_cast<uint32_t>(XXH64(versions.data(), versions.size(), 0));
-  if (IntegerOf(reader.Next()) != int64_t{checksum}) return DamagedMeta("fails its checksum");
-  ASSIGN_OR_RETURN(std::vector<Record> records, ReadRecords(versions));
-  AttachInlineShards(reader.rest(), records);
-  return records;
-}
-
-namespace {
-
 constexpr size_t kPackedDepthMax = 8;
 constexpr size_t kPackedItemsMax = 1 << 20;
 
 bool ReferToInput(msgpack::type::object_type /*type*/, size_t /*size*/, void* /*context*/) {
   return true;
 }
-
-}  // namespace
-
-Packed PackedReader::Next() {
-  if (rest_.empty()) return {};
-  // The library allocates a container when it reads its count.
-  const size_t size = rest_.size();
-  const size_t items = std::min(size, kPackedItemsMax);
-  const msgpack::unpack_limit limit(items, items, size, size, size, kPackedDepthMax);
-  size_t offset = 0;
-  try {
-    const Packed value =
-        msgpack::unpack(zone_, rest_.data(), size, offset, &ReferToInput, nullptr, limit);
-    rest_.remove_prefix(offset);
-    return value;
-  } catch (const msgpack::unpack_error&) {
-    rest_ = {};
-    return {};
-  }
-}
-
-std::optional<int64_t> IntegerOf(const Packed& value) {
-  if (value.type == msgpack::type::NEGATIVE_INTEGER) return value.via.i64;
-  if (value.type != msgpack::type::POSITIVE_INTEGER ||
-      value.via.u64 > uint64_t{std::numeric_limits<int64_t>::max()}) {
-    return std::nullopt;
-  }
-  return static_cast<int64_t>(value.via.u64);
-}
-
-absl::string_view BytesOf(const Packed& value) {
-  if (value.type == msgpack::type::STR) return {value.via.str.ptr, value.via.str.size};
-  if (value.type == msgpack::type::BIN) return {value.via.bin.ptr, value.via.bin.size};
-  return {};
-}
-
-bool IsTrue(const Packed& value) {
-  return value.type == msgpack::type::BOOLEAN && value.via.boolean;
-}
-
-absl::Span<const Packed> ItemsOf(const Packed& array) {
-  if (array.type != msgpack::type::ARRAY) return {};
-  return {array.via.array.ptr, array.via.array.size};
-}
-
-absl::Span<const msgpack::object_kv> FieldsOf(const Packed& map) {
-  if (map.type != msgpack::type::MAP) return {};
-  return {map.via.map.ptr, map.via.map.size};
-}
-
-Packed FieldOf(const Packed& map, absl::string_view name) {
-  for (const msgpack::object_kv& field : FieldsOf(map)) {
-    if (BytesOf(field.key) == name) return field.val;
-  }
-  return {};
-}
-
-namespace {
 
 constexpr char kFinalSlash[] = "__XLDIR__";
 // A larger xl.meta is read alone, so that the response for many directories stays small.
@@ -571,7 +490,105 @@ class DirectoryLoader {
   std::set<std::string> other_files_;
 };
 
+struct ChecksumAlgorithm {
+  uint32_t bit;
+  const char* name;
+  size_t bytes;
+};
+constexpr ChecksumAlgorithm kChecksumAlgorithms[] = {{1 << 1, "sha256", 32},
+                                                     {1 << 2, "sha1", 20},
+                                                     {1 << 3, "crc32", 4},
+                                                     {1 << 4, "crc32c", 4},
+                                                     {1 << 8, "crc64nvme", 8}};
+constexpr uint32_t kChecksumOfParts = 1 << 6;
+constexpr uint32_t kChecksumOfFullObject = 1 << 9 | 1 << 8;  // CRC64NVME has no other kind
+
+// 0 if it is malformed.
+uint32_t ConsumeVarint(absl::string_view& bytes) {
+  uint32_t value = 0;
+  for (int shift = 0; shift < 28 && !bytes.empty(); shift += 7) {
+    const auto byte = static_cast<unsigned char>(bytes.front());
+    bytes.remove_prefix(1);
+    value |= (byte & 0x7fU) << shift;
+    if (byte < 0x80) return value;
+  }
+  return 0;
+}
+
 }  // namespace
+
+absl::StatusOr<std::vector<Record>> ParseXlMeta(absl::string_view file) {
+  if (!absl::ConsumePrefix(&file, "XL2 ") || file.size() < 4) {
+    return DamagedMeta("does not start with XL2");
+  }
+  if (!absl::ConsumePrefix(&file, absl::string_view("\1\0\3\0", 4))) {
+    const bool is_older = file[0] == '1' || (file[0] == 1 && file[2] >= 0 && file[2] < 3);
+    return absl::UnimplementedError(
+        is_older ? "it has the format of MinIO before November 2021"
+                 : "its xl.meta has a format that this release does not know");
+  }
+  PackedReader reader(file);
+  const absl::string_view versions = BytesOf(reader.Next());
+  const auto checksum = static_cast<uint32_t>(XXH64(versions.data(), versions.size(), 0));
+  if (IntegerOf(reader.Next()) != int64_t{checksum}) return DamagedMeta("fails its checksum");
+  ASSIGN_OR_RETURN(std::vector<Record> records, ReadRecords(versions));
+  AttachInlineShards(reader.rest(), records);
+  return records;
+}
+
+Packed PackedReader::Next() {
+  if (rest_.empty()) return {};
+  // The library allocates a container when it reads its count.
+  const size_t size = rest_.size();
+  const size_t items = std::min(size, kPackedItemsMax);
+  const msgpack::unpack_limit limit(items, items, size, size, size, kPackedDepthMax);
+  size_t offset = 0;
+  try {
+    const Packed value =
+        msgpack::unpack(zone_, rest_.data(), size, offset, &ReferToInput, nullptr, limit);
+    rest_.remove_prefix(offset);
+    return value;
+  } catch (const msgpack::unpack_error&) {
+    rest_ = {};
+    return {};
+  }
+}
+
+std::optional<int64_t> IntegerOf(const Packed& value) {
+  if (value.type == msgpack::type::NEGATIVE_INTEGER) return value.via.i64;
+  if (value.type != msgpack::type::POSITIVE_INTEGER ||
+      value.via.u64 > uint64_t{std::numeric_limits<int64_t>::max()}) {
+    return std::nullopt;
+  }
+  return static_cast<int64_t>(value.via.u64);
+}
+
+absl::string_view BytesOf(const Packed& value) {
+  if (value.type == msgpack::type::STR) return {value.via.str.ptr, value.via.str.size};
+  if (value.type == msgpack::type::BIN) return {value.via.bin.ptr, value.via.bin.size};
+  return {};
+}
+
+bool IsTrue(const Packed& value) {
+  return value.type == msgpack::type::BOOLEAN && value.via.boolean;
+}
+
+absl::Span<const Packed> ItemsOf(const Packed& array) {
+  if (array.type != msgpack::type::ARRAY) return {};
+  return {array.via.array.ptr, array.via.array.size};
+}
+
+absl::Span<const msgpack::object_kv> FieldsOf(const Packed& map) {
+  if (map.type != msgpack::type::MAP) return {};
+  return {map.via.map.ptr, map.via.map.size};
+}
+
+Packed FieldOf(const Packed& map, absl::string_view name) {
+  for (const msgpack::object_kv& field : FieldsOf(map)) {
+    if (BytesOf(field.key) == name) return field.val;
+  }
+  return {};
+}
 
 SetIndexes AllSets(const Deployment& deployment) {
   SetIndexes sets(deployment.sets.size());
@@ -630,35 +647,6 @@ absl::StatusOr<std::shared_ptr<const StoredKey>> LoadKey(const Deployment& deplo
 std::string KeyOfPath(absl::string_view path) {
   return absl::ConsumeSuffix(&path, kFinalSlash) ? absl::StrCat(path, "/") : std::string(path);
 }
-
-namespace {
-
-struct ChecksumAlgorithm {
-  uint32_t bit;
-  const char* name;
-  size_t bytes;
-};
-constexpr ChecksumAlgorithm kChecksumAlgorithms[] = {{1 << 1, "sha256", 32},
-                                                     {1 << 2, "sha1", 20},
-                                                     {1 << 3, "crc32", 4},
-                                                     {1 << 4, "crc32c", 4},
-                                                     {1 << 8, "crc64nvme", 8}};
-constexpr uint32_t kChecksumOfParts = 1 << 6;
-constexpr uint32_t kChecksumOfFullObject = 1 << 9 | 1 << 8;  // CRC64NVME has no other kind
-
-// 0 if it is malformed.
-uint32_t ConsumeVarint(absl::string_view& bytes) {
-  uint32_t value = 0;
-  for (int shift = 0; shift < 28 && !bytes.empty(); shift += 7) {
-    const auto byte = static_cast<unsigned char>(bytes.front());
-    bytes.remove_prefix(1);
-    value |= (byte & 0x7fU) << shift;
-    if (byte < 0x80) return value;
-  }
-  return 0;
-}
-
-}  // namespace
 
 bool IsEncryptedRecord(const Record& record) {
   for (const auto& [name, value] : record.system) {

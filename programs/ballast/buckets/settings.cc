@@ -148,6 +148,103 @@ Phrases GrantPhrases(pugi::xml_node acl) {
   return phrases;
 }
 
+// An id has at most 255 bytes, and is compared without the white space at its end.
+std::string ExpiryRuleId(const std::string& prefix) {
+  const std::string id = absl::StrCat("ballast-expiry", prefix.empty() ? "" : ":", prefix);
+  const bool fits = id.size() <= 255 && absl::StripTrailingAsciiWhitespace(id) == id;
+  return fits ? id : absl::StrCat("ballast-expiry#", absl::Hex(ComputeCrc32c(prefix).value));
+}
+
+void EditAction(pugi::xml_node rule, const char* name, const char* element,
+                std::optional<uint64_t> days) {
+  if (!days.has_value()) return;
+  if (*days == 0) {
+    rule.remove_child(name);
+    return;
+  }
+  pugi::xml_node action = rule.child(name) ? rule.child(name) : rule.append_child(name);
+  action.remove_child(element);
+  s3::AddNumber(action, element, *days);
+}
+
+bool AppliesToPrefix(pugi::xml_node rule, const std::string& prefix) {
+  const pugi::xml_node filter = rule.child("Filter");
+  return s3::TextOf(rule, "Status") == "Enabled" && s3::CheckChildren(filter, {"Prefix"}).ok() &&
+         (filter ? filter : rule).child_value("Prefix") == prefix;
+}
+
+using apply::Node;
+
+// The items of any other list are repeated elements, named in the singular.
+struct WrappedList {
+  absl::string_view member;
+  const char* element;
+  const char* item;
+};
+constexpr WrappedList kWrappedLists[] = {{"TagSet", "TagSet", "Tag"},
+                                         {"RoutingRules", "RoutingRules", "RoutingRule"},
+                                         {"Grants", "AccessControlList", "Grant"}};
+
+absl::Status ProblemInLine(int64_t line, absl::string_view problem) {
+  return absl::InvalidArgumentError(absl::StrCat("line ", line, ": ", problem));
+}
+
+absl::Status FillElement(const Node& value, pugi::xml_node element);
+
+absl::Status AddList(const Node::Entry& list, pugi::xml_node parent) {
+  std::string name(absl::StripSuffix(list.key, "s"));
+  for (const WrappedList& wrapped : kWrappedLists) {
+    if (list.key != wrapped.member) continue;
+    parent = parent.append_child(wrapped.element);
+    name = wrapped.item;
+  }
+  for (const auto& item : list.value->items) {
+    RETURN_IF_ERROR(FillElement(*item, parent.append_child(name.c_str())));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AddMember(const Node::Entry& member, pugi::xml_node parent) {
+  if (member.key.empty() || !absl::c_all_of(member.key, absl::ascii_isalnum)) {
+    return ProblemInLine(member.line, "a name consists of letters and digits, as in 'aws s3api'");
+  }
+  const absl::string_view within = parent.name();
+  // `mc` prints the names of its XML too, and null for an empty list.
+  if (absl::StartsWith(member.key, "XML") ||
+      (within == "CORSRule" && member.value->kind == Node::Kind::kNull)) {
+    return absl::OkStatus();
+  }
+  if (member.key == "Prefix" && member.value->kind != Node::Kind::kScalar) {
+    return ProblemInLine(member.line, "a prefix is a string");
+  }
+  if (member.value->kind == Node::Kind::kList) {
+    // It would vanish, and leave a rule that applies to all objects.
+    if (member.value->items.empty() && (member.key == "Filter" || within == "Filter")) {
+      return ProblemInLine(member.line, "a filter cannot be an empty list");
+    }
+    return AddList(member, parent);
+  }
+  // XML has these as an attribute and a header, and needs neither.
+  if (within == "Grantee" && member.key == "Type") return absl::OkStatus();
+  if (member.key == "TransitionDefaultMinimumObjectSize") return absl::OkStatus();
+  const char* name = member.key.c_str();
+  if (member.key == "QueueArn") name = "Queue";
+  if (within == "Filter" && member.key == "Key") name = "S3Key";
+  return FillElement(*member.value, parent.append_child(name));
+}
+
+absl::Status FillElement(const Node& value, pugi::xml_node element) {
+  if (value.kind == Node::Kind::kNull || value.kind == Node::Kind::kList) {
+    return ProblemInLine(value.line, "expected an object, a string, a number, true or false");
+  }
+  if (absl::StrContains(value.text, '\0')) {
+    return ProblemInLine(value.line, "a string cannot contain the character U+0000");
+  }
+  if (value.kind == Node::Kind::kScalar) element.text().set(value.text.c_str());
+  for (const Node::Entry& member : value.entries) RETURN_IF_ERROR(AddMember(member, element));
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Span<const Setting> Settings() { return kSettings; }
@@ -239,35 +336,6 @@ std::string SummarizePublic(const std::string& bucket, const std::string& policy
   return phrases.empty() ? "off" : absl::StrJoin(phrases, "; ");
 }
 
-namespace {
-
-// An id has at most 255 bytes, and is compared without the white space at its end.
-std::string ExpiryRuleId(const std::string& prefix) {
-  const std::string id = absl::StrCat("ballast-expiry", prefix.empty() ? "" : ":", prefix);
-  const bool fits = id.size() <= 255 && absl::StripTrailingAsciiWhitespace(id) == id;
-  return fits ? id : absl::StrCat("ballast-expiry#", absl::Hex(ComputeCrc32c(prefix).value));
-}
-
-void EditAction(pugi::xml_node rule, const char* name, const char* element,
-                std::optional<uint64_t> days) {
-  if (!days.has_value()) return;
-  if (*days == 0) {
-    rule.remove_child(name);
-    return;
-  }
-  pugi::xml_node action = rule.child(name) ? rule.child(name) : rule.append_child(name);
-  action.remove_child(element);
-  s3::AddNumber(action, element, *days);
-}
-
-bool AppliesToPrefix(pugi::xml_node rule, const std::string& prefix) {
-  const pugi::xml_node filter = rule.child("Filter");
-  return s3::TextOf(rule, "Status") == "Enabled" && s3::CheckChildren(filter, {"Prefix"}).ok() &&
-         (filter ? filter : rule).child_value("Prefix") == prefix;
-}
-
-}  // namespace
-
 absl::StatusOr<Period> Period::Parse(absl::string_view what, absl::string_view text) {
   Period period;
   period.in_years = absl::ConsumeSuffix(&text, "y");
@@ -332,82 +400,6 @@ absl::StatusOr<std::string> EditExpiry(const std::string& stored, const ExpiryCh
   if (s3::CheckChildren(rule, {"ID", "Status", "Filter/", "Prefix"}).ok()) root.remove_child(rule);
   return root.child("Rule") ? s3::ToText(document) : "";
 }
-
-namespace {
-
-using apply::Node;
-
-// The items of any other list are repeated elements, named in the singular.
-struct WrappedList {
-  absl::string_view member;
-  const char* element;
-  const char* item;
-};
-constexpr WrappedList kWrappedLists[] = {{"TagSet", "TagSet", "Tag"},
-                                         {"RoutingRules", "RoutingRules", "RoutingRule"},
-                                         {"Grants", "AccessControlList", "Grant"}};
-
-absl::Status ProblemInLine(int64_t line, absl::string_view problem) {
-  return absl::InvalidArgumentError(absl::StrCat("line ", line, ": ", problem));
-}
-
-absl::Status FillElement(const Node& value, pugi::xml_node element);
-
-absl::Status AddList(const Node::Entry& list, pugi::xml_node parent) {
-  std::string name(absl::StripSuffix(list.key, "s"));
-  for (const WrappedList& wrapped : kWrappedLists) {
-    if (list.key != wrapped.member) continue;
-    parent = parent.append_child(wrapped.element);
-    name = wrapped.item;
-  }
-  for (const auto& item : list.value->items) {
-    RETURN_IF_ERROR(FillElement(*item, parent.append_child(name.c_str())));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status AddMember(const Node::Entry& member, pugi::xml_node parent) {
-  if (member.key.empty() || !absl::c_all_of(member.key, absl::ascii_isalnum)) {
-    return ProblemInLine(member.line, "a name consists of letters and digits, as in 'aws s3api'");
-  }
-  const absl::string_view within = parent.name();
-  // `mc` prints the names of its XML too, and null for an empty list.
-  if (absl::StartsWith(member.key, "XML") ||
-      (within == "CORSRule" && member.value->kind == Node::Kind::kNull)) {
-    return absl::OkStatus();
-  }
-  if (member.key == "Prefix" && member.value->kind != Node::Kind::kScalar) {
-    return ProblemInLine(member.line, "a prefix is a string");
-  }
-  if (member.value->kind == Node::Kind::kList) {
-    // It would vanish, and leave a rule that applies to all objects.
-    if (member.value->items.empty() && (member.key == "Filter" || within == "Filter")) {
-      return ProblemInLine(member.line, "a filter cannot be an empty list");
-    }
-    return AddList(member, parent);
-  }
-  // XML has these as an attribute and a header, and needs neither.
-  if (within == "Grantee" && member.key == "Type") return absl::OkStatus();
-  if (member.key == "TransitionDefaultMinimumObjectSize") return absl::OkStatus();
-  const char* name = member.key.c_str();
-  if (member.key == "QueueArn") name = "Queue";
-  if (within == "Filter" && member.key == "Key") name = "S3Key";
-  return FillElement(*member.value, parent.append_child(name));
-}
-
-absl::Status FillElement(const Node& value, pugi::xml_node element) {
-  if (value.kind == Node::Kind::kNull || value.kind == Node::Kind::kList) {
-    return ProblemInLine(value.line, "expected an object, a string, a number, true or false");
-  }
-  if (absl::StrContains(value.text, '\0')) {
-    return ProblemInLine(value.line, "a string cannot contain the character U+0000");
-  }
-  if (value.kind == Node::Kind::kScalar) element.text().set(value.text.c_str());
-  for (const Node::Entry& member : value.entries) RETURN_IF_ERROR(AddMember(member, element));
-  return absl::OkStatus();
-}
-
-}  // namespace
 
 absl::StatusOr<std::string> DocumentOfFile(const Setting& setting, const std::string& text) {
   pugi::xml_document document;

@@ -216,14 +216,6 @@ class ClusterAdmin final : public AdminClient {
   const std::string cluster_id_;
 };
 
-}  // namespace
-
-std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command, absl::Duration patience) {
-  return std::make_shared<ClusterAdmin>(command, patience);
-}
-
-namespace {
-
 constexpr char kForeignPayload[] = "ballast/foreign-response";
 constexpr size_t kResponseLineBytesMax = MiB(256);
 constexpr absl::Duration kReconnectPause = absl::Milliseconds(250);
@@ -351,18 +343,6 @@ class EndpointAdmin final : public AdminClient {
   s3::importer::RemoteStore store_;
 };
 
-}  // namespace
-
-std::shared_ptr<AdminClient> MakeEndpointAdmin(Command& command, absl::Duration patience) {
-  return std::make_shared<EndpointAdmin>(command, patience);
-}
-
-bool IsForeignResponse(const absl::Status& status) {
-  return status.GetPayload(kForeignPayload).has_value();
-}
-
-namespace {
-
 using ProfileSettings = std::map<std::string, std::string>;
 
 std::string FirstNonEmpty(std::initializer_list<std::string> texts) {
@@ -422,6 +402,18 @@ absl::StatusOr<ProfileSettings> ReadProfile(const std::string& name, bool requir
 }
 
 }  // namespace
+
+std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command, absl::Duration patience) {
+  return std::make_shared<ClusterAdmin>(command, patience);
+}
+
+std::shared_ptr<AdminClient> MakeEndpointAdmin(Command& command, absl::Duration patience) {
+  return std::make_shared<EndpointAdmin>(command, patience);
+}
+
+bool IsForeignResponse(const absl::Status& status) {
+  return status.GetPayload(kForeignPayload).has_value();
+}
 
 bool IsLoopbackUrl(absl::string_view url) {
   const std::optional<s3::Url> parsed = s3::Url::Parse(url);

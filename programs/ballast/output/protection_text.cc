@@ -38,6 +38,35 @@ std::string CodedOverheadLine(const v1::ProtectionState& state) {
       disk_bytes / bytes);
 }
 
+// `indent` is empty for a chunk, and not for the fragments of one.
+std::string ChunkText(const v1::ChunkExplanation& chunk, const std::string& indent,
+                      const ServerNames& names) {
+  std::string text = absl::StrCat(indent, indent.empty() ? "chunk " : "",
+                                  ChunkHandle(chunk.handle()).ToString(), ": ", chunk.standing());
+  if (!chunk.fragments().empty()) {
+    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()), ", erasure-coded as ",
+                    chunk.data_fragments(), "+", chunk.parity_fragments());
+  } else if (!indent.empty()) {
+    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()));
+  } else if (chunk.length_bytes() > 0) {
+    absl::StrAppendFormat(&text, "; %s, %s wanted, heat %.1f", FormatBytes(chunk.length_bytes()),
+                          Quantity(chunk.wanted_replicas(), "replica", "replicas"), chunk.heat());
+  }
+  text += "\n";
+  for (const auto& replica : chunk.replicas()) {
+    const std::string name = names(replica.server_id());
+    absl::StrAppend(&text, indent, "  ",
+                    PrintableText(name == replica.server_id() ? replica.name() : name), "  ",
+                    StateOfCopy(replica.standing()).text, "\n");
+  }
+  if (!chunk.need().empty()) absl::StrAppend(&text, indent, "  ", chunk.need(), "\n");
+  for (const std::string& line : chunk.history()) absl::StrAppend(&text, indent, "  ", line, "\n");
+  for (const v1::ChunkExplanation& fragment : chunk.fragments()) {
+    text += ChunkText(fragment, "  ", names);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string ConversionText(const v1::ProtectionState& state) {
@@ -84,39 +113,6 @@ std::string ProtectionText(const ProtectionStatus& status) {
   }
   return text + notes;
 }
-
-namespace {
-
-// `indent` is empty for a chunk, and not for the fragments of one.
-std::string ChunkText(const v1::ChunkExplanation& chunk, const std::string& indent,
-                      const ServerNames& names) {
-  std::string text = absl::StrCat(indent, indent.empty() ? "chunk " : "",
-                                  ChunkHandle(chunk.handle()).ToString(), ": ", chunk.standing());
-  if (!chunk.fragments().empty()) {
-    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()), ", erasure-coded as ",
-                    chunk.data_fragments(), "+", chunk.parity_fragments());
-  } else if (!indent.empty()) {
-    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()));
-  } else if (chunk.length_bytes() > 0) {
-    absl::StrAppendFormat(&text, "; %s, %s wanted, heat %.1f", FormatBytes(chunk.length_bytes()),
-                          Quantity(chunk.wanted_replicas(), "replica", "replicas"), chunk.heat());
-  }
-  text += "\n";
-  for (const auto& replica : chunk.replicas()) {
-    const std::string name = names(replica.server_id());
-    absl::StrAppend(&text, indent, "  ",
-                    PrintableText(name == replica.server_id() ? replica.name() : name), "  ",
-                    StateOfCopy(replica.standing()).text, "\n");
-  }
-  if (!chunk.need().empty()) absl::StrAppend(&text, indent, "  ", chunk.need(), "\n");
-  for (const std::string& line : chunk.history()) absl::StrAppend(&text, indent, "  ", line, "\n");
-  for (const v1::ChunkExplanation& fragment : chunk.fragments()) {
-    text += ChunkText(fragment, "  ", names);
-  }
-  return text;
-}
-
-}  // namespace
 
 std::string FsckFindingText(const v1::FsckResponse::Finding& finding, const ServerNames& names) {
   static constexpr std::array kKinds = {"?",         "lost",        "short",

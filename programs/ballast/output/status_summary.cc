@@ -258,27 +258,6 @@ std::string ReplicationSummaryLines(const api::ReplicationStatus& replication) {
   return text;
 }
 
-}  // namespace
-
-std::string StatusSummaryText(const api::GetStatusResponse& status) {
-  const Findings findings(status.findings().begin(), status.findings().end());
-  const api::Redundancy& redundancy = status.redundancy();
-  const v1::Capacity& capacity = status.capacity();
-  const bool lacks_groups = status.config_version() == 0 && !status.has_controller_error();
-  return absl::StrCat(
-      VerdictLine(findings, redundancy.headline()), "\n", StoredLine(status),
-      AffectedCountNote(
-          status, std::max({redundancy.objects_below_wanted(), redundancy.objects_unavailable(),
-                            redundancy.objects_on_one_machine()})),
-      "usable    ", capacity.has_usable_bytes() ? UsableText(status) : "not known now", "\n",
-      ReplicationSummaryLines(status.replication()), ReleaseLines(status), ActivityLine(status),
-      lacks_groups ? "problem   no master has joined yet; run: ballast group join 1 HOST:PORT\n"
-                   : "",
-      MostUrgentFindingLines(findings));
-}
-
-namespace {
-
 // From two days on, rounded up to hours: "7d", "2d5h".
 std::string DaysOrWaitText(int64_t ms) {
   constexpr int64_t kMsPerHour = 3'600'000;
@@ -405,6 +384,23 @@ std::string RedundancyText(const api::GetStatusResponse& status) {
 }
 
 }  // namespace
+
+std::string StatusSummaryText(const api::GetStatusResponse& status) {
+  const Findings findings(status.findings().begin(), status.findings().end());
+  const api::Redundancy& redundancy = status.redundancy();
+  const v1::Capacity& capacity = status.capacity();
+  const bool lacks_groups = status.config_version() == 0 && !status.has_controller_error();
+  return absl::StrCat(
+      VerdictLine(findings, redundancy.headline()), "\n", StoredLine(status),
+      AffectedCountNote(
+          status, std::max({redundancy.objects_below_wanted(), redundancy.objects_unavailable(),
+                            redundancy.objects_on_one_machine()})),
+      "usable    ", capacity.has_usable_bytes() ? UsableText(status) : "not known now", "\n",
+      ReplicationSummaryLines(status.replication()), ReleaseLines(status), ActivityLine(status),
+      lacks_groups ? "problem   no master has joined yet; run: ballast group join 1 HOST:PORT\n"
+                   : "",
+      MostUrgentFindingLines(findings));
+}
 
 std::string DrainsText(const std::vector<v1::DrainState>& drains) {
   std::string text;

@@ -137,6 +137,39 @@ std::string Advice(const absl::Status& status) {
   }
 }
 
+template <typename Members>
+FeatureLevel HighestSupported(const Members& members) {
+  FeatureLevel highest = 0;
+  for (const auto& member : members) {
+    if (member.status.ok()) {
+      highest = std::max(highest, member.status->feature_level_supported());
+    }
+  }
+  return highest;
+}
+
+template <typename Member>
+std::string UpgradeLine(const std::string& name, absl::Span<const Member> group,
+                        FeatureLevel target) {
+  // Only a leader is certain to have applied the latest raise.
+  const Member* const leader = LeaderOf(group);
+  if (leader == nullptr || leader->status->feature_level() >= target) {
+    return "";
+  }
+  std::vector<std::string> awaited;
+  for (const Member& member : group) {
+    if (!member.status.ok()) {
+      awaited.push_back(member.address + " (unreachable)");
+    } else if (member.status->feature_level_supported() < target) {
+      awaited.push_back(member.address + " (older release)");
+    }
+  }
+  return absl::StrCat(
+      "upgrade   ", name, " is at feature level ", leader->status->feature_level(), " of ", target,
+      awaited.empty() ? "; all members are upgraded, the raise is pending" : "; waiting for ",
+      absl::StrJoin(awaited, ", "), "\n");
+}
+
 }  // namespace
 
 Table Table::Of(std::vector<std::string> cells) {
@@ -463,43 +496,6 @@ std::string ProgressText(absl::string_view label, uint64_t done, uint64_t total,
   }
   return absl::StrCat(before, bar, after).substr(0, static_cast<size_t>(std::max(width, 0)));
 }
-
-namespace {
-
-template <typename Members>
-FeatureLevel HighestSupported(const Members& members) {
-  FeatureLevel highest = 0;
-  for (const auto& member : members) {
-    if (member.status.ok()) {
-      highest = std::max(highest, member.status->feature_level_supported());
-    }
-  }
-  return highest;
-}
-
-template <typename Member>
-std::string UpgradeLine(const std::string& name, absl::Span<const Member> group,
-                        FeatureLevel target) {
-  // Only a leader is certain to have applied the latest raise.
-  const Member* const leader = LeaderOf(group);
-  if (leader == nullptr || leader->status->feature_level() >= target) {
-    return "";
-  }
-  std::vector<std::string> awaited;
-  for (const Member& member : group) {
-    if (!member.status.ok()) {
-      awaited.push_back(member.address + " (unreachable)");
-    } else if (member.status->feature_level_supported() < target) {
-      awaited.push_back(member.address + " (older release)");
-    }
-  }
-  return absl::StrCat(
-      "upgrade   ", name, " is at feature level ", leader->status->feature_level(), " of ", target,
-      awaited.empty() ? "; all members are upgraded, the raise is pending" : "; waiting for ",
-      absl::StrJoin(awaited, ", "), "\n");
-}
-
-}  // namespace
 
 std::string UpgradeText(const std::vector<ControllerStatus>& controllers,
                         const std::vector<MemberStatus>& masters) {
