@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "importer/apply/classes.h"
+#include "importer/apply/sections.h"
 
 #include <algorithm>
 #include <string>

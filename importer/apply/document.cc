@@ -35,7 +35,6 @@
 #include "common/env/clock.h"
 #include "common/types/cluster/class_map.h"
 #include "importer/apply/bucket_documents.h"
-#include "importer/apply/classes.h"
 #include "importer/apply/sections.h"
 
 namespace ballast::apply {

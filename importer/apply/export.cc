@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "importer/apply/export.h"
+#include "importer/apply/provision.h"
 
 #include <yaml-cpp/emitter.h>
 
@@ -15,7 +15,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "importer/apply/bucket_documents.h"
-#include "importer/apply/classes.h"
 #include "importer/apply/sections.h"
 
 namespace ballast::apply {

@@ -24,7 +24,6 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "importer/apply/bucket_plan.h"
-#include "importer/apply/classes.h"
 #include "importer/apply/sections.h"
 #include "protos/admin_views.pb.h"
 #include "s3/api/parameters.h"

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "admin/message_json.h"
 #include "client/public/client.h"
 #include "importer/apply/document.h"
 #include "importer/apply/store.h"
@@ -48,5 +49,15 @@ absl::StatusOr<Report> Apply(const Document& document, BucketApi& api, const Adm
 // uses the master keys.
 absl::StatusOr<Report> Provision(const Document& document, client::Client& client,
                                  const s3::EndpointOptions& endpoint, const std::string& node);
+
+// Writes a store's configuration as the file that ReadDocument reads.
+
+struct Exported {
+  admin::Json file;                   // has no secret
+  std::vector<std::string> left_out;  // what the store has, and a file cannot describe
+};
+absl::StatusOr<Exported> Export(BucketApi& api, const AdminCall& admin);
+
+std::string YamlOf(const Exported& exported);
 
 }  // namespace ballast::apply

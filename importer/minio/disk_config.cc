@@ -26,7 +26,7 @@
 #include "importer/minio/disks/deployment.h"
 #include "importer/minio/disks/disk_files.h"
 #include "importer/minio/disks/key_walker.h"
-#include "importer/s3/identity_import.h"
+#include "importer/s3/store_import.h"
 #include "protos/admin_s3.pb.h"
 #include "s3/config/config_watch.h"
 

@@ -193,4 +193,8 @@ absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const Mini
                                               client::Cancellation& cancel,
                                               const OnDiskProgress& progress = nullptr);
 
+// Its `skipped` is what version 1.0 left out, which could neither decrypt nor decompress. Errors: as
+// SurveyDisks.
+absl::StatusOr<DiskSurvey> SurveyAsVersion1(MinioDisks disks, const client::Cancellation& cancel);
+
 }  // namespace ballast::s3::importer

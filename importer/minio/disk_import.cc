@@ -18,13 +18,12 @@
 #include "common/base/status_macros.h"
 #include "common/env/optional_thread.h"
 #include "importer/minio/disk_config.h"
-#include "importer/minio/disk_space.h"
 #include "importer/minio/disk_store.h"
 #include "importer/minio/disks/disk_files.h"
 #include "importer/minio/disks/key_walker.h"
 #include "importer/minio/disks/stored_key.h"
 #include "importer/minio/live_check.h"
-#include "importer/s3/identity_import.h"
+#include "importer/s3/store_import.h"
 #include "replication/transfer/report.h"
 
 namespace ballast::s3::importer {

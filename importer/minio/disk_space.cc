@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "importer/minio/disk_space.h"
+#include "importer/minio/disk_import.h"
 
 #include <algorithm>
 #include <array>
@@ -29,8 +29,8 @@
 #include "importer/minio/disk_store.h"
 #include "importer/minio/disks/disk_files.h"
 #include "importer/minio/disks/key_walker.h"
-#include "importer/s3/key_import.h"
 #include "importer/s3/space_forecast.h"
+#include "importer/s3/store_import.h"
 #include "protos/admin_s3.pb.h"
 #include "replication/transfer/etags.h"
 

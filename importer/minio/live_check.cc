@@ -21,11 +21,9 @@
 #include "importer/minio/disk_config.h"
 #include "importer/minio/disk_conversion.h"
 #include "importer/minio/disk_import.h"
-#include "importer/minio/disk_space.h"
 #include "importer/minio/disk_store.h"
 #include "importer/minio/disks/content.h"
-#include "importer/s3/identity_import.h"
-#include "importer/s3/key_import.h"
+#include "importer/s3/store_import.h"
 #include "replication/transfer/bucket_settings.h"
 #include "replication/transfer/setting_documents.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "importer/s3/identity_import.h"
+#include "importer/s3/store_import.h"
 
 #include <algorithm>
 #include <functional>
@@ -25,7 +25,6 @@
 #include "catalog/policy/policy.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "importer/s3/store_import.h"
 #include "protos/admin_integrations.pb.h"
 #include "replication/transfer/remote_store.h"
 

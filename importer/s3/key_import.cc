@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "importer/s3/key_import.h"
+#include "importer/s3/store_import.h"
 
 #include <algorithm>
 #include <memory>

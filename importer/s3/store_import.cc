@@ -16,8 +16,6 @@
 #include "admin/rate_limits.h"
 #include "common/base/status_macros.h"
 #include "common/types/objects/buckets.h"
-#include "importer/s3/identity_import.h"
-#include "importer/s3/key_import.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_undo.pb.h"
 #include "replication/transfer/bucket_settings.h"

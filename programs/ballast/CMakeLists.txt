@@ -22,10 +22,10 @@ if(BALLAST_GRPC)
       connection/admin_clients.cc
       machines/backup_verbs.cc machines/hold_verb.cc machines/node_verbs.cc machines/security_verbs.cc
       objects/cluster_listing.cc objects/cluster_objects.cc objects/endpoint_objects.cc
-      s3/apply_verb.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/endpoint_buckets.cc s3/integration_verbs.cc
+      s3/apply_verb.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/integration_verbs.cc
       s3/own_endpoint.cc s3/trace_verb.cc s3/undo_verbs.cc s3/usage_verb.cc
       s3/copies/destination_verbs.cc s3/copies/import_verb.cc s3/copies/replicate_verbs.cc
-      s3/copies/restore_verb.cc s3/copies/temporary_key.cc
+      s3/copies/restore_verb.cc
       s3/identity/access_verbs.cc s3/identity/identity_change_verbs.cc s3/identity/ldap_verbs.cc
     DEPS ballast_logic importer)
   target_compile_options(ballast_command PRIVATE -O1)

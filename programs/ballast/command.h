@@ -115,4 +115,8 @@ absl::Status PrintEither(const Command& command, const std::string& json, const 
 absl::Status PrintEither(const Command& command, const google::protobuf::Message& json,
                          const std::string& text);
 
+// Does what one invocation asks for: results to standard output, notes and errors to standard
+// error. Returns the exit status: 0 done, 1 failed, 130 interrupted by `cancel`.
+int RunCommand(const CliParse& parse, Cancellation& cancel);
+
 }  // namespace ballast::client

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballast/commands.h"
+#include "programs/ballast/command.h"
 
 #include <algorithm>
 #include <string>
@@ -25,7 +25,6 @@
 #include "common/rpc/trust/process_security.h"
 #include "common/rpc/unary_call.h"
 #include "common/types/error_texts.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/connection/admin_clients.h"
 #include "programs/ballast/objects/cluster_objects.h"
 #include "programs/ballast/objects/endpoint_objects.h"

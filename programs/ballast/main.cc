@@ -8,12 +8,9 @@
 
 #include "client/public/cancellation.h"
 #include "common/cli/descriptors.h"
-#include "programs/ballast/buckets/verbs.h"
 #include "programs/ballast/cli_options.h"
-#include "programs/ballast/commands.h"
-#include "programs/ballast/machines/backup_verbs.h"
+#include "programs/ballast/command.h"
 #include "programs/ballast/machines/verbs.h"
-#include "programs/ballast/s3/apply_verb.h"
 #include "programs/ballast/s3/verbs.h"
 
 namespace {

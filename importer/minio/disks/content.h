@@ -10,7 +10,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "importer/minio/disks/byte_stream.h"
 #include "importer/minio/disks/data_keys.h"
 #include "importer/minio/disks/disk_files.h"
 #include "importer/minio/disks/stored_key.h"

@@ -34,12 +34,10 @@
 #include "importer/apply/bucket_documents.h"
 #include "importer/apply/store.h"
 #include "programs/ballast/buckets/settings.h"
-#include "programs/ballast/buckets/verbs.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/policy_file.h"
-#include "programs/ballast/s3/bucket_text.h"
-#include "programs/ballast/s3/endpoint_buckets.h"
+#include "programs/ballast/s3/verbs.h"
 #include "protos/admin_s3.pb.h"
 #include "replication/transfer/store.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "programs/ballast/machines/backup_verbs.h"
+#include "programs/ballast/machines/verbs.h"
 
 #include <grp.h>
 #include <sys/stat.h>

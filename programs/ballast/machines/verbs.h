@@ -13,3 +13,10 @@ void AddHoldVerb(Verbs& verbs);       // hold
 void AddSecurityVerbs(Verbs& verbs);  // secure, credentials, sealing-key
 
 }  // namespace ballast::client
+
+namespace ballast::backup {
+
+// Adds `ballast backup` and `ballast restore`.
+void AddBackupVerbs(client::Verbs& verbs);
+
+}  // namespace ballast::backup

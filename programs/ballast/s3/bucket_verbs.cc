@@ -20,7 +20,6 @@
 #include "common/env/clock.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
-#include "programs/ballast/s3/bucket_text.h"
 #include "programs/ballast/s3/verbs.h"
 #include "programs/ballast/verbs.h"
 #include "protos/admin_clock.pb.h"

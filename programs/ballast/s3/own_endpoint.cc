@@ -2,7 +2,12 @@
 // Also the subcommands `presign` and `certificate`.
 #include "programs/ballast/s3/own_endpoint.h"
 
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <set>
 #include <string>
@@ -10,12 +15,17 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "admin/message_json.h"
 #include "catalog/identity/access_keys.h"
 #include "catalog/identity/session_epoch.h"
 #include "catalog/records/sealing_keys.h"
+#include "common/base/status_macros.h"
+#include "common/cli/text_file.h"
 #include "common/env/clock.h"
 #include "common/rpc/server/own_address.h"
 #include "common/security/certificates.h"
@@ -114,6 +124,33 @@ absl::Status RunCertificate(client::Command& command) {
   return PrintEither(command, admin::JsonText({{"authority", authorities}}), authorities);
 }
 
+// The same for all processes that see the same process ids.
+std::string TemporaryKeyPrefix() {
+  char host[256] = {};
+  ::gethostname(host, sizeof(host) - 1);
+  struct stat pids = {};
+  ::stat("/proc/self/ns/pid", &pids);
+  const std::string machine = cli::ReadTextFile("/etc/machine-id").value_or("");
+  const std::string hash = Sha256(absl::StrCat(host, " ", machine, " ", pids.st_ino));
+  return absl::StrCat("import-", absl::BytesToHexString(hash.substr(0, 6)), "-");
+}
+
+// Removes the keys that killed imports left behind, and returns the id for this process.
+absl::StatusOr<std::string> ClaimKeyId(client::Command& command) {
+  const std::string prefix = TemporaryKeyPrefix();
+  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> existing,
+                   client::AccessKeys(*command.client).List());
+  for (const client::AccessKey& key : existing) {
+    absl::string_view rest = key.id;
+    pid_t pid = 0;
+    if (absl::ConsumePrefix(&rest, prefix) && absl::SimpleAtoi(rest, &pid) && pid > 0 &&
+        (pid == ::getpid() || (::kill(pid, 0) != 0 && errno == ESRCH))) {
+      RemoveTemporaryKey(command, key.id).IgnoreError();  // another import may have been faster
+    }
+  }
+  return absl::StrCat(prefix, ::getpid());
+}
+
 }  // namespace
 
 absl::Status FollowHttps(client::Command& command, importer::StoreOptions& store) {
@@ -169,6 +206,21 @@ void AddLinkVerbs(client::Verbs& verbs) {
       .Add("certificate", "Print the authority that clients must trust after 'ballastd --tls'",
            RunCertificate)
       .Footer("Example: ballast certificate > ballast-ca.pem");
+}
+
+absl::Status RemoveTemporaryKey(client::Command& command, const std::string& id) {
+  // No server can be called for a command that is cancelled.
+  if (command.cancel.cancelled()) return client::AccessKeys(*command.client).Remove(id);
+  api::RemoveKeyRequest request;
+  request.set_id(id);
+  request.set_disable_created(false);
+  return command.Call<api::RemoveKeyResponse>(request).status();
+}
+
+absl::StatusOr<api::AccessKey> CreateTemporaryKey(client::Command& command) {
+  api::CreateKeyRequest request;
+  ASSIGN_OR_RETURN(*request.mutable_id(), ClaimKeyId(command));
+  return command.Call<api::AccessKey>(request);
 }
 
 }  // namespace ballast::s3

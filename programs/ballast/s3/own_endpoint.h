@@ -2,7 +2,9 @@
 #pragma once
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "catalog/identity/access_keys.h"
 #include "programs/ballast/command.h"
 #include "replication/transfer/remote_store.h"
 
@@ -18,5 +20,12 @@ inline constexpr char kDefaultEndpointUrl[] = "http://127.0.0.1:9000";
 // Sets temporary credentials with all rights. They are derived from an existing key and are not stored.
 absl::Status StartSession(client::Client& client, absl::Duration lifetime,
                           importer::StoreOptions& store);
+
+// Creates an access key for this process, which the caller removes. Its id names the machine and
+// the process, so this also removes the keys that killed imports on this machine left behind.
+absl::StatusOr<api::AccessKey> CreateTemporaryKey(client::Command& command);
+
+// Also after an interrupt.
+absl::Status RemoveTemporaryKey(client::Command& command, const std::string& id);
 
 }  // namespace ballast::s3

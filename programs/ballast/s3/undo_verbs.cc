@@ -25,7 +25,6 @@
 #include "programs/ballast/command.h"
 #include "programs/ballast/objects/s3_names.h"
 #include "programs/ballast/output/text_output.h"
-#include "programs/ballast/s3/bucket_text.h"
 #include "programs/ballast/s3/verbs.h"
 #include "programs/ballast/verbs.h"
 #include "protos/admin_cluster.pb.h"

@@ -10,8 +10,10 @@
 #include "absl/strings/string_view.h"
 #include "client/master/retry_loop.h"
 #include "common/cli/text_file.h"
+#include "importer/apply/store.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/verbs.h"
+#include "protos/admin_s3.pb.h"
 
 // The subcommands of `ballast` that work on the records of the S3 endpoint.
 
@@ -48,4 +50,27 @@ inline absl::StatusOr<std::string> ReadFlagFile(absl::string_view flag, const st
   return std::string(absl::StripAsciiWhitespace(*text));
 }
 
+std::string QuotaText(const v1::admin::Bucket& bucket);
+std::string UndoText(const v1::admin::Bucket& bucket);
+// The parent, and its snapshot or time.
+std::string ForkText(const v1::admin::Fork& fork);
+
 }  // namespace ballast::s3
+
+namespace ballast::apply {
+
+// Sends signed S3 requests. Requires: `command` has an endpoint, and outlives the result.
+// With `keeps_scope`, a policy that replaces another keeps its scope, with a note if that is anonymous requests.
+std::unique_ptr<BucketApi> MakeEndpointBuckets(const client::Command& command,
+                                               bool keeps_scope = false);
+
+void AddApplyVerb(client::Verbs& verbs);
+
+}  // namespace ballast::apply
+
+namespace ballast::bucket_cli {
+
+// The subcommands of `ballast bucket` that use operations of S3, below the heading of AddBucketVerbs.
+void AddSettingVerbs(client::Verbs& verbs);
+
+}  // namespace ballast::bucket_cli

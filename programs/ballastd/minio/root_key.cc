@@ -28,7 +28,7 @@
 #include "common/types/error.h"
 #include "common/types/migrations.h"
 #include "common/types/objects/key.h"
-#include "importer/minio/skipped_data.h"
+#include "importer/minio/disk_conversion.h"
 #include "programs/ballastd/membership/enrollment.h"
 
 namespace ballast::standalone {

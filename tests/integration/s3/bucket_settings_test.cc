@@ -18,7 +18,6 @@
 #include "catalog/documents/interim_policy.h"
 #include "catalog/documents/setting_plan.h"
 #include "catalog/documents/setting_table.h"
-#include "importer/apply/export.h"
 #include "importer/apply/provision.h"
 #include "importer/s3/store_import.h"
 #include "replication/transfer/local_store.h"

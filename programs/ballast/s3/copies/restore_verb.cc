@@ -19,11 +19,9 @@
 #include "common/types/cluster/restore_record.h"
 #include "common/types/objects/buckets.h"
 #include "importer/restore/job.h"
-#include "importer/restore/new_store.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/connection/admin_clients.h"
 #include "programs/ballast/output/progress_bar.h"
-#include "programs/ballast/s3/copies/temporary_key.h"
 #include "programs/ballast/s3/own_endpoint.h"
 #include "programs/ballast/s3/verbs.h"
 #include "replication/remote_link.h"
@@ -205,7 +203,7 @@ absl::Status RunRestore(client::Command& command, RestoreArguments arguments) {
   arguments.copy.predecessors.assign(source.description.predecessors().begin(),
                                      source.description.predecessors().end());
   RETURN_IF_ERROR(s3::FollowHttps(command, arguments.endpoint));
-  ASSIGN_OR_RETURN(const auto key, s3::importer::CreateTemporaryKey(command));
+  ASSIGN_OR_RETURN(const auto key, s3::CreateTemporaryKey(command));
   arguments.endpoint.key_id = key.id();
   arguments.endpoint.secret = key.secret();
   s3::importer::RemoteStore endpoint(arguments.endpoint, kRestoreRetries, command.cancel);
@@ -215,7 +213,7 @@ absl::Status RunRestore(client::Command& command, RestoreArguments arguments) {
   at_endpoint.admin = client::MakeEndpointAdmin(at_endpoint, command.options.timeout);
   absl::Status status = Restore(at_endpoint, {arguments.options, arguments.copy, source,
                                               *command.client, endpoint, command.cancel});
-  if (!s3::importer::RemoveTemporaryKey(command, key.id()).ok()) {
+  if (!s3::RemoveTemporaryKey(command, key.id()).ok()) {
     client::Note(
         absl::StrCat("the temporary access key remains; run 'ballast key remove ", key.id(), "'"));
   }
