@@ -4,7 +4,6 @@
 #include <cstring>
 #include <filesystem>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "admin/message_json.h"
 #include "admin/views.h"
 #include "catalog/keys/vault/vault_wrapping.h"
 #include "catalog/records/sealing_keys.h"
@@ -360,7 +360,7 @@ absl::Status RunSecure(Command& command, const SecureOptions& options) {
     absl::StrAppend(&text, "your credentials: export BALLAST_CREDENTIALS=",
                     ShellWord(std::filesystem::absolute(options.out).string()), "\n");
   }
-  return PrintEither(command, nlohmann::json{{"secured", secured}}.dump(), text);
+  return PrintEither(command, admin::JsonText({{"secured", secured}}), text);
 }
 
 absl::Status RunCredentialsList(Command& command) {
@@ -499,9 +499,8 @@ absl::Status RunSealingKeyExport(Command& command, std::string path) {
   ASSIGN_OR_RETURN(const bool elsewhere, IsOnOtherStorage(command, path));
   RETURN_IF_ERROR(WriteSealingKeyFile(fs, path, text));
   if (elsewhere) RETURN_IF_ERROR(RecordSealingKeyCopy(*command.client, id));
-  const nlohmann::json json = {{"sealing_key_id", id}, {"path", path}};
   return PrintEither(
-      command, json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace),
+      command, admin::JsonText({{"path", path}, {"sealing_key_id", id}}),
       absl::StrCat("the sealing key ", id, " is in ", path, "; keep it apart from the backups\n"));
 }
 

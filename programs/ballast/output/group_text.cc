@@ -48,8 +48,8 @@ std::string GroupsText(const v1::QueryResponse& cluster) {
   if (configuration.version() == 0) {
     return "no groups yet: ballast group join 1 HOST:PORT\n";
   }
-  using Align = Table::Align;
-  Table table({Align::kRight, Align::kRight, Align::kRight, Align::kLeft, Align::kLeft});
+  using enum Table::Align;
+  Table table({kRight, kRight, kRight, kLeft, kLeft});
   table.Row({"GROUP", "SHARDS", "WEIGHT", "MASTERS", "STATE"});
   for (const v1::GroupInfo& group : configuration.groups()) {
     const uint32_t id = group.group_id();
@@ -130,9 +130,8 @@ std::string MigrationsText(const v1::ListMigrationsResponse& migrations) {
   if (migrations.migrations().empty()) {
     return "no shards are on their way\n";
   }
-  using Align = Table::Align;
-  Table table({Align::kRight, Align::kRight, Align::kRight, Align::kRight, Align::kLeft,
-               Align::kRight, Align::kRight, Align::kLeft});
+  using enum Table::Align;
+  Table table({kRight, kRight, kRight, kRight, kLeft, kRight, kRight, kLeft});
   table.Row({"SHARD", "VERSION", "FROM", "TO", "PHASE", "RECEIVED", "FOR", "WAITING FOR"});
   for (const v1::MigrationInfo& migration : migrations.migrations()) {
     table.Row({absl::StrCat(migration.shard()), absl::StrCat(migration.config_version()),

@@ -31,8 +31,7 @@
 namespace ballast::client {
 namespace {
 
-constexpr auto kLeft = Table::Align::kLeft;
-constexpr auto kRight = Table::Align::kRight;
+using enum Table::Align;
 
 std::string MillisecondsText(uint64_t ms) {
   return absl::FormatDuration(absl::Milliseconds(static_cast<int64_t>(ms)));
@@ -296,11 +295,9 @@ std::string StatusText(const ClusterStatus& status) {
   std::erase_if(servers, [](const ServerView& view) { return view.registered->no_placement(); });
   for (const v1::Liveness liveness :
        {v1::LIVENESS_ALIVE, v1::LIVENESS_SUSPECT, v1::LIVENESS_DEAD, v1::LIVENESS_UNKNOWN}) {
-    size_t count = 0;
-    for (const ServerView& view : servers) {
-      const auto mine = view.status != nullptr ? view.status->liveness() : v1::LIVENESS_UNKNOWN;
-      count += mine == liveness ? 1 : 0;
-    }
+    const auto count = absl::c_count_if(servers, [liveness](const ServerView& view) {
+      return liveness == (view.status != nullptr ? view.status->liveness() : v1::LIVENESS_UNKNOWN);
+    });
     if (count > 0) {
       counts.push_back(absl::StrCat(count, " ", LivenessName(liveness)));
     }
