@@ -3,8 +3,6 @@
 
 #include <pugixml.hpp>
 #include <ranges>
-#include <string>
-#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/ascii.h"

@@ -16,7 +16,6 @@
 #include "protos/admin_identities.pb.h"
 #include "protos/admin_integrations.pb.h"
 #include "protos/admin_ldap.pb.h"
-#include "protos/admin_service.pb.h"
 #include "protos/admin_views.pb.h"
 
 // What a provisioning file asks for (docs/operations/provisioning.md).

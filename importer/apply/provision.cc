@@ -4,15 +4,12 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "admin/contract.h"
-#include "admin/message_json.h"
 #include "admin/methods/call.h"
 #include "admin/methods/identity/identity_transfer.h"
 #include "catalog/config/minio_config.h"

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "importer/backup/disk_survey.h"
 
-#include <algorithm>
-#include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -11,13 +9,11 @@
 #include "common/base/status_macros.h"
 #include "common/raft/storage/member_folder.h"
 #include "common/types/chunks/stripe.h"
-#include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/core/fence_table.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_file.h"
 #include "services/chunkserver/store/label_store.h"
 #include "services/chunkserver/store/server_identity.h"
-#include "services/master/maintenance/erasure/stripe_search.h"
 #include "services/master/migrations/unlabelled_stripes.h"
 
 namespace ballast::backup {

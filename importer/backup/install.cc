@@ -2,14 +2,12 @@
 #include "importer/backup/install.h"
 
 #include <filesystem>
-#include <string>
 #include <system_error>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "common/env/files/file_system.h"
 #include "common/env/files/private_files.h"
 #include "services/chunkserver/store/server_identity.h"
 

@@ -2,26 +2,18 @@
 #include "importer/backup/restore.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
-#include "absl/time/time.h"
 #include "catalog/records/envelope.h"
-#include "client/backup/backup_file.h"
 #include "common/base/status_macros.h"
-#include "common/env/files/file_system.h"
 #include "common/raft/level_rules.h"
 #include "common/raft/rpc/log_backup.h"
 #include "common/security/certificates.h"

@@ -2,7 +2,6 @@
 #include "importer/backup/restore_keys.h"
 
 #include <algorithm>
-#include <map>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "importer/minio/disk_config.h"
 
-#include <map>
 #include <set>
-#include <string>
-#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -22,11 +19,8 @@
 #include "common/env/files/file_system.h"
 #include "common/types/objects/key.h"
 #include "importer/minio/disks/content.h"
-#include "importer/minio/disks/data_keys.h"
-#include "importer/minio/disks/deployment.h"
 #include "importer/minio/disks/disk_files.h"
 #include "importer/minio/disks/key_walker.h"
-#include "importer/s3/store_import.h"
 #include "protos/admin_s3.pb.h"
 #include "s3/config/config_watch.h"
 

@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <atomic>
-#include <functional>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "admin/minio/iam_archive.h"
 #include "catalog/config/minio_config.h"
 #include "client/public/cancellation.h"
 #include "importer/minio/disk_conversion.h"

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <set>
 #include <thread>
 #include <utility>
 
@@ -28,7 +27,6 @@
 #include "importer/minio/disk_config.h"
 #include "importer/minio/disk_import.h"
 #include "importer/minio/disk_store.h"
-#include "importer/minio/disks/deployment.h"
 #include "importer/minio/disks/key_walker.h"
 #include "importer/minio/live_check.h"
 #include "importer/s3/store_import.h"

@@ -1,17 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "importer/minio/disk_import.h"
 
-#include <algorithm>
 #include <cstdint>
-#include <functional>
-#include <memory>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/functional/bind_front.h"
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
@@ -23,7 +17,6 @@
 #include "importer/minio/disks/key_walker.h"
 #include "importer/minio/disks/stored_key.h"
 #include "importer/minio/live_check.h"
-#include "importer/s3/store_import.h"
 #include "replication/transfer/report.h"
 
 namespace ballast::s3::importer {

@@ -5,19 +5,14 @@
 #include <array>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <future>
 #include <optional>
 #include <set>
-#include <string>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "admin/contract.h"
 #include "catalog/keys/frames.h"
 #include "client/object/transfer_memory.h"
 #include "client/public/cancellation.h"
@@ -30,7 +25,6 @@
 #include "importer/minio/disks/disk_files.h"
 #include "importer/minio/disks/key_walker.h"
 #include "importer/s3/space_forecast.h"
-#include "importer/s3/store_import.h"
 #include "protos/admin_s3.pb.h"
 #include "replication/transfer/etags.h"
 

@@ -4,11 +4,9 @@
 #include <algorithm>
 #include <optional>
 #include <set>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -23,7 +21,6 @@
 #include "common/types/objects/key.h"
 #include "importer/minio/disks/disk_files.h"
 #include "importer/minio/disks/key_walker.h"
-#include "importer/minio/disks/stored_key.h"
 #include "replication/transfer/verified_upload.h"
 
 namespace ballast::s3::importer {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,7 +10,6 @@
 #include "absl/status/statusor.h"
 #include "common/types/chunks/erasure_profile.h"
 #include "importer/minio/disks/content.h"
-#include "importer/minio/disks/data_keys.h"
 #include "importer/minio/disks/deployment.h"
 #include "importer/minio/disks/stored_key.h"
 #include "importer/s3/selection.h"

@@ -2,7 +2,6 @@
 #include "importer/minio/live_check.h"
 
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <set>
 #include <utility>
@@ -11,7 +10,6 @@
 #include "absl/functional/bind_front.h"
 #include "absl/strings/str_cat.h"
 #include "admin/minio/encrypted_body.h"
-#include "catalog/config/minio_config.h"
 #include "catalog/documents/setting_table.h"
 #include "catalog/protocol/xml.h"
 #include "common/base/printable.h"
@@ -19,7 +17,6 @@
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"
 #include "importer/minio/disk_config.h"
-#include "importer/minio/disk_conversion.h"
 #include "importer/minio/disk_import.h"
 #include "importer/minio/disk_store.h"
 #include "importer/minio/disks/content.h"

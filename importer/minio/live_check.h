@@ -12,7 +12,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "catalog/config/minio_config.h"
-#include "common/env/clock.h"
 #include "common/types/cluster/server_place.h"
 #include "importer/minio/disk_conversion.h"
 #include "importer/minio/downtime.h"

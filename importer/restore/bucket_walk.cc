@@ -2,18 +2,12 @@
 #include "importer/restore/job.h"
 
 #include <algorithm>
-#include <atomic>
 #include <deque>
-#include <map>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "catalog/buckets/stored_access.h"
 #include "catalog/documents/encryption_setting.h"

@@ -2,7 +2,6 @@
 #include "importer/restore/job.h"
 
 #include <algorithm>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <set>

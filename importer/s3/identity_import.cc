@@ -2,16 +2,12 @@
 #include "importer/s3/store_import.h"
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -26,7 +22,6 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "protos/admin_integrations.pb.h"
-#include "replication/transfer/remote_store.h"
 
 namespace ballast::s3::importer {
 namespace {

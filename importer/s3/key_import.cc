@@ -3,9 +3,7 @@
 
 #include <algorithm>
 #include <memory>
-#include <optional>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
@@ -19,7 +17,6 @@
 #include "common/env/clock.h"
 #include "replication/transfer/etags.h"
 #include "replication/transfer/object_acls.h"
-#include "replication/transfer/remote_store.h"
 #include "replication/transfer/verified_upload.h"
 #include "s3/body/checksum.h"
 

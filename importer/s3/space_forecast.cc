@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "importer/s3/space_forecast.h"
 
-#include <algorithm>
 #include <cmath>
 #include <map>
 #include <utility>
 
-#include "common/base/byte_units.h"
 #include "common/types/cluster/server_place.h"
 
 namespace ballast::s3::importer {

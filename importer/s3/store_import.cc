@@ -4,7 +4,6 @@
 #include <deque>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <thread>
 #include <utility>
 

@@ -2,27 +2,20 @@
 #include "programs/ballast/command.h"
 
 #include <algorithm>
-#include <string>
 
 #include <cstdlib>
-#include <memory>
 #include <utility>
 
-#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
-#include "absl/time/time.h"
 #include "client/admin/health_check.h"
 #include "client/credentials.h"
 #include "client/master/shardctl_source.h"
 #include "client/public/options.h"
 #include "client/public/sink.h"
 #include "common/base/printable.h"
-#include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
 #include "common/rpc/peers/shardctl_client.h"
-#include "common/rpc/trust/process_security.h"
 #include "common/rpc/unary_call.h"
 #include "common/types/error_texts.h"
 #include "programs/ballast/connection/admin_clients.h"
@@ -34,7 +27,6 @@
 #include "protos/admin_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "replication/transfer/http_client.h"
-#include "replication/transfer/remote_store.h"
 
 namespace ballast::client {
 namespace {

@@ -8,9 +8,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
-#include <memory>
 #include <nlohmann/json.hpp>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -23,9 +21,6 @@
 #include "common/base/crc.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
-#include "importer/minio/disks/data_keys.h"
-#include "importer/minio/disks/disk_files.h"
-#include "importer/minio/disks/stored_key.h"
 
 namespace ballast::s3::importer::minio {
 namespace {

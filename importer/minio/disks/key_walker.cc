@@ -3,15 +3,12 @@
 
 #include <algorithm>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/files/file_system.h"
-#include "importer/minio/disks/disk_files.h"
 
 namespace ballast::s3::importer::minio {
 namespace {

@@ -7,10 +7,7 @@
 #include <algorithm>
 #include <deque>
 #include <limits>
-#include <map>
 #include <numeric>
-#include <set>
-#include <string>
 #include <tuple>
 #include <utility>
 

@@ -3,42 +3,30 @@
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <pugixml.hpp>
-#include <set>
 #include <sstream>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/string_view.h"
 #include "admin/message_json.h"
 #include "admin/rate_limits.h"
 #include "catalog/buckets/bucket.h"
 #include "catalog/documents/acl.h"
 #include "catalog/documents/object_lock.h"
 #include "catalog/protocol/errors.h"
-#include "catalog/protocol/xml.h"
-#include "client/master/retry_loop.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "importer/apply/bucket_documents.h"
-#include "importer/apply/store.h"
 #include "programs/ballast/buckets/settings.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/policy_file.h"
 #include "programs/ballast/s3/verbs.h"
-#include "protos/admin_s3.pb.h"
 #include "replication/transfer/store.h"
 
 namespace ballast::bucket_cli {

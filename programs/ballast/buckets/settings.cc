@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "programs/ballast/buckets/settings.h"
 
-#include <cstdint>
 #include <iterator>
 #include <pugixml.hpp>
 #include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"

@@ -1,15 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <cstdio>
-#include <memory>
-#include <set>
-#include <string>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "admin/request_checks.h"
 #include "catalog/identity/access_keys.h"
@@ -18,12 +12,9 @@
 #include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/cli/command_line.h"
 #include "common/env/clock.h"
 #include "common/types/cluster/nodes.h"
-#include "common/types/ids.h"
 #include "common/types/limits.h"
-#include "programs/ballast/cli_options.h"
 #include "programs/ballast/cluster/server_arguments.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"

@@ -3,13 +3,9 @@
 
 #include <algorithm>
 #include <cmath>
-#include <memory>
-#include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -29,7 +25,6 @@
 #include "common/routing/hash_ring.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "programs/ballast/cli_options.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/verbs.h"

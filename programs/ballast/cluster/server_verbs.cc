@@ -2,14 +2,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <memory>
-#include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -24,7 +19,6 @@
 #include "common/base/status_macros.h"
 #include "common/cli/descriptors.h"
 #include "common/types/ids.h"
-#include "programs/ballast/cli_options.h"
 #include "programs/ballast/cluster/server_arguments.h"
 #include "programs/ballast/command.h"
 #include "programs/ballast/output/status_summary.h"

@@ -8,24 +8,18 @@
 
 #include <algorithm>
 #include <map>
-#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
-#include "absl/time/time.h"
 #include "admin/contract.h"
 #include "admin/message_json.h"
 #include "admin/methods/call.h"
@@ -44,13 +38,11 @@
 #include "common/rpc/trust/process_security.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
-#include "programs/ballast/command.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/admin_options.pb.h"
 #include "protos/admin_service.pb.h"
 #include "protos/errors.pb.h"
 #include "replication/transfer/http_client.h"
-#include "replication/transfer/remote_store.h"
 
 namespace ballast::client {
 namespace {

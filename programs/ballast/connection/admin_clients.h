@@ -2,18 +2,13 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "admin/contract.h"
 #include "programs/ballast/cli_options.h"
 #include "programs/ballast/command.h"
 #include "replication/transfer/remote_store.h"

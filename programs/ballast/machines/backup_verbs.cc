@@ -32,7 +32,6 @@
 #include "importer/backup/disk_survey.h"
 #include "importer/backup/install.h"
 #include "importer/backup/restore.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
 #include "protos/admin_s3.pb.h"
 

@@ -3,7 +3,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,10 +25,8 @@
 #include "common/rpc/server/own_address.h"
 #include "common/rpc/trust/process_security.h"
 #include "programs/ballast/cluster/server_arguments.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/machines/verbs.h"
 #include "programs/ballast/output/text_output.h"
-#include "programs/ballast/verbs.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/membership_service.pb.h"

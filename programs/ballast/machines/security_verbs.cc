@@ -5,7 +5,6 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -35,10 +34,8 @@
 #include "common/security/crypto.h"
 #include "common/security/security_directory.h"
 #include "common/types/cluster/role.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/machines/verbs.h"
 #include "programs/ballast/output/text_output.h"
-#include "programs/ballast/verbs.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/admin_rotation.pb.h"
 #include "protos/cluster_service.pb.h"

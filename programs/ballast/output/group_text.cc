@@ -3,14 +3,11 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 

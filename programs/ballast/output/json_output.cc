@@ -2,17 +2,14 @@
 #include "programs/ballast/output/json_output.h"
 
 #include <nlohmann/json.hpp>
-#include <set>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "admin/message_json.h"
 #include "catalog/protocol/version_ids.h"
-#include "client/public/operations.h"
 #include "common/types/objects/buckets.h"
 #include "protos/common.pb.h"
-#include "protos/master_service.pb.h"
 #include "protos/versions.pb.h"
 
 namespace ballast::client {

@@ -4,8 +4,6 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include <utility>
-
 #include "common/cli/descriptors.h"
 #include "programs/ballast/output/text_output.h"
 

@@ -7,10 +7,8 @@
 #include <thread>
 #include <utility>
 
-#include "absl/time/time.h"
 #include "client/object/object_writer.h"
 #include "client/public/cancellation.h"
-#include "common/env/clock.h"
 
 namespace ballast::client {
 

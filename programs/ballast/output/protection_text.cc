@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "admin/views.h"
-#include "client/health/findings.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/types/chunks/erasure_profile.h"

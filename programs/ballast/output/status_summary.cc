@@ -7,7 +7,6 @@
 #include <set>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -16,7 +15,6 @@
 #include "absl/strings/strip.h"
 #include "admin/reports/replication_report.h"
 #include "admin/views.h"
-#include "client/admin/disk_states.h"
 #include "client/admin/server_names.h"
 #include "client/health/findings.h"
 #include "common/base/byte_units.h"

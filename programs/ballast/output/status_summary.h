@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "protos/admin_cluster.pb.h"
-#include "protos/findings.pb.h"
 #include "protos/maintenance.pb.h"
 
 namespace ballast::client {

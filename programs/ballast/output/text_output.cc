@@ -15,17 +15,13 @@
 #include "absl/strings/str_replace.h"
 #include "catalog/protocol/version_ids.h"
 #include "client/admin/disk_states.h"
-#include "client/admin/server_names.h"
 #include "client/health/capacity.h"
-#include "client/health/findings.h"
-#include "client/master/retry_loop.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/types/cluster/class_map.h"
 #include "common/types/error.h"
 #include "common/types/error_texts.h"
 #include "common/types/feature_level.h"
-#include "common/types/objects/buckets.h"
 #include "common/types/objects/storage_class.h"
 
 namespace ballast::client {

@@ -2,14 +2,10 @@
 #include "programs/ballast/s3/verbs.h"
 
 #include <map>
-#include <memory>
 #include <nlohmann/json.hpp>
-#include <set>
-#include <string>
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "catalog/keys/key_files.h"
 #include "common/base/byte_units.h"
@@ -17,7 +13,6 @@
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
 #include "importer/apply/provision.h"
-#include "programs/ballast/command.h"
 #include "replication/transfer/remote_store.h"
 #include "s3/api/parameters.h"
 

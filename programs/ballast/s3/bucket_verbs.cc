@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdint>
-#include <memory>
 #include <optional>
-#include <set>
-#include <string>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "admin/rate_limits.h"
@@ -18,12 +14,9 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/s3/verbs.h"
-#include "programs/ballast/verbs.h"
 #include "protos/admin_clock.pb.h"
-#include "protos/admin_s3.pb.h"
 #include "protos/shardctl_service.pb.h"
 
 namespace ballast::s3 {

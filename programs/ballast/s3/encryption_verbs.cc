@@ -1,15 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <memory>
-#include <string>
 #include <vector>
 
-#include <set>
-
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
 #include "admin/message_json.h"
 #include "catalog/keys/envelope.h"
 #include "catalog/objects/object_facts.h"
@@ -17,12 +10,9 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/files/file_system.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/connection/admin_clients.h"
 #include "programs/ballast/objects/cluster_objects.h"
 #include "programs/ballast/s3/verbs.h"
-#include "programs/ballast/verbs.h"
-#include "protos/admin_s3.pb.h"
 
 namespace ballast::s3 {
 namespace {

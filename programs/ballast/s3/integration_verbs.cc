@@ -1,26 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdlib>
-#include <memory>
-#include <set>
-#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "catalog/documents/notification_rules.h"
 #include "catalog/objects/object_facts.h"
 #include "common/base/status_macros.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/s3/verbs.h"
-#include "programs/ballast/verbs.h"
 #include "protos/admin_integrations.pb.h"
-#include "protos/admin_s3.pb.h"
 
 namespace ballast::s3 {
 namespace {

@@ -9,19 +9,16 @@
 #include <algorithm>
 #include <cerrno>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "admin/message_json.h"
-#include "catalog/identity/access_keys.h"
 #include "catalog/identity/session_epoch.h"
 #include "catalog/records/sealing_keys.h"
 #include "common/base/status_macros.h"

@@ -1,33 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 // The subcommand `trace`.
-#include <algorithm>
 #include <atomic>
-#include <memory>
 #include <set>
-#include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "client/public/cancellation.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/env/clock.h"
 #include "common/rpc/peers/shardctl_client.h"
 #include "common/rpc/server/own_address.h"
 #include "common/types/cluster/nodes.h"
 #include "programs/ballast/cli_options.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/s3/own_endpoint.h"
 #include "programs/ballast/s3/verbs.h"
-#include "programs/ballast/verbs.h"
 #include "protos/cluster_service.pb.h"
 #include "replication/transfer/http_client.h"
 #include "replication/transfer/remote_store.h"

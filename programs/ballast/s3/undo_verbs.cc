@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdint>
-#include <memory>
-#include <set>
-#include <string>
 #include <utility>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
@@ -22,13 +17,10 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/objects/s3_names.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/s3/verbs.h"
-#include "programs/ballast/verbs.h"
 #include "protos/admin_cluster.pb.h"
-#include "protos/admin_s3.pb.h"
 #include "protos/admin_undo.pb.h"
 #include "protos/admin_views.pb.h"
 

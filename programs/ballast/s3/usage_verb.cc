@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <cstdint>
-#include <memory>
 #include <set>
-#include <string>
 #include <vector>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "admin/usage/report.h"
 #include "catalog/objects/object_facts.h"
@@ -16,7 +12,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/s3/verbs.h"
 #include "protos/admin_usage.pb.h"

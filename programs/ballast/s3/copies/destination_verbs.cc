@@ -1,21 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdint>
-#include <memory>
-#include <set>
-#include <string>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "catalog/config/check_budget.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/s3/verbs.h"
-#include "programs/ballast/verbs.h"
 #include "protos/admin_clock.pb.h"
 #include "protos/admin_replication.pb.h"
 

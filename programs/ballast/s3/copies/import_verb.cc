@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <functional>
-#include <memory>
-#include <set>
-#include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "catalog/buckets/views.h"
 #include "catalog/keys/key_files.h"
 #include "catalog/protocol/xml.h"
@@ -18,7 +13,6 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
-#include "common/cli/text_file.h"
 #include "common/env/clock.h"
 #include "common/env/files/file_system.h"
 #include "common/types/objects/buckets.h"
@@ -28,7 +22,6 @@
 #include "importer/s3/hidden_keys.h"
 #include "importer/s3/selection.h"
 #include "importer/s3/store_import.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/output/progress_bar.h"
 #include "programs/ballast/s3/own_endpoint.h"
 #include "programs/ballast/s3/verbs.h"

@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <cstdint>
-#include <memory>
-#include <set>
-#include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -24,9 +19,7 @@
 #include "common/base/steady_time.h"
 #include "common/cli/command_line.h"
 #include "common/env/clock.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/s3/verbs.h"
-#include "programs/ballast/verbs.h"
 #include "protos/admin_replication.pb.h"
 #include "protos/admin_standby.pb.h"
 #include "protos/admin_switch.pb.h"

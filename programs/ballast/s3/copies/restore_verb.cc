@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <memory>
 #include <nlohmann/json.hpp>
-#include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "catalog/documents/encryption_setting.h"
 #include "catalog/keys/vault/vault_wrapping.h"
@@ -15,11 +11,9 @@
 #include "catalog/records/envelope.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "common/security/security_directory.h"
 #include "common/types/cluster/restore_record.h"
 #include "common/types/objects/buckets.h"
 #include "importer/restore/job.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/connection/admin_clients.h"
 #include "programs/ballast/output/progress_bar.h"
 #include "programs/ballast/s3/own_endpoint.h"

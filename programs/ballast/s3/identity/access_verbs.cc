@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <map>
-#include <memory>
-#include <set>
-#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
@@ -18,13 +13,10 @@
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/env/clock.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/policy_file.h"
 #include "programs/ballast/s3/identity/identity_text.h"
 #include "programs/ballast/s3/verbs.h"
-#include "programs/ballast/verbs.h"
-#include "protos/admin_s3.pb.h"
 
 namespace ballast::s3 {
 namespace {

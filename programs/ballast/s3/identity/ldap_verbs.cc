@@ -1,24 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <memory>
-#include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "client/master/retry_loop.h"
 #include "common/base/status_macros.h"
-#include "common/cli/text_file.h"
-#include "programs/ballast/command.h"
 #include "programs/ballast/output/text_output.h"
 #include "programs/ballast/s3/identity/identity_text.h"
 #include "programs/ballast/s3/verbs.h"
-#include "programs/ballast/verbs.h"
 #include "protos/admin_ldap.pb.h"
 #include "protos/admin_openid.pb.h"
 #include "s3/integrations/oidc/provider.h"
