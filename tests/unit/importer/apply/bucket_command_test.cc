@@ -54,7 +54,7 @@ TEST(BucketCommandTest, AFilterInAFileNeverVanishes) {
                                    R"({"Prefix": "\u0000a"})", R"({"Tag": []})"}) {
     const auto document =
         DocumentOfFile(*FindSetting("lifecycle"), "{\"Rules\": [{\n\"Filter\": " + filter + "}]}");
-    EXPECT_THAT(std::string(document.status().message()), testing::StartsWith("line 2: "));
+    EXPECT_THAT(std::string(document.status().message()), ::testing::StartsWith("line 2: "));
   }
 }
 
