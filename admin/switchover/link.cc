@@ -75,22 +75,6 @@ absl::Status CheckReaches(Call& call, s3::Destination destination, const StepReq
       state.ok() ? "another store responds" : state.status().message()));
 }
 
-absl::Status ExcludeBuckets(s3::Buckets& buckets, const std::string& destination,
-                            const api::SwitchRule& rule) {
-  const auto exclude = [&](const s3::Bucket& bucket, s3::Replication& replication) {
-    std::erase_if(replication.targets, [&](const s3::ReplicationTarget& target) {
-      return target.destination == destination && target.remote_bucket == bucket.name;
-    });
-    replication.targets.push_back(
-        {.destination = destination, .remote_bucket = bucket.name, .from_all = true});
-    return absl::OkStatus();
-  };
-  for (const std::string& name : rule.excluded_buckets()) {
-    RETURN_IF_ERROR(UnlessMissing(s3::ChangeReplication(buckets, name, exclude)));
-  }
-  return absl::OkStatus();
-}
-
 constexpr size_t kPeerLineBytesMax = MiB(32);
 constexpr absl::Duration kStateSilenceMax = absl::Seconds(30);
 
@@ -196,18 +180,9 @@ absl::Status StartRule(Session& session, const api::SwitchRule& rule) {
     RETURN_IF_ERROR(
         s3::BucketClaims(client, destination).Grant(bucket, /*replaces=*/true).status());
   }
-  RETURN_IF_ERROR(ExcludeBuckets(buckets, destination, rule));
-  RETURN_IF_ERROR(s3::ChangeStoreRules(client, [&](std::vector<s3::StoreRule>& rules) {
-    std::erase_if(rules, [&](const auto& one) { return one.destination == destination; });
-    rules.push_back({destination, rule.permanent_deletes(), rule.only_new(), MakeSeed()});
-    return rules.size() <= kReplicationTargetsMax
-               ? absl::OkStatus()
-               : absl::FailedPreconditionError(
-                     "there are too many rules for all buckets; remove one");
-  }));
-  // Until the rule existed, an endpoint could discard its exclusions.
-  RETURN_IF_ERROR(ExcludeBuckets(buckets, destination, rule));
-  RETURN_IF_ERROR(s3::EnforceStoreRules(client, buckets));
+  s3::StoreRule added{destination, rule.permanent_deletes(), rule.only_new(), MakeSeed()};
+  added.excluded.insert_range(rule.excluded_buckets());
+  RETURN_IF_ERROR(s3::SetStoreRule(client, buckets, added));
   replication::WakeReplicators();
   return absl::OkStatus();
 }

@@ -154,7 +154,25 @@ absl::Status EnforceStoreRules(client::Client& client, Buckets& buckets) {
         status, absl::StrCat("bucket '", bucket.name,
                              "' does not follow the rules for all buckets yet: ")));
   }
-  return first;
+  if (!first.ok() || absl::c_all_of(rules, [](const auto& rule) { return rule.excluded.empty(); }))
+    return first;
+  return ChangeStoreRules(client, [&](std::vector<StoreRule>& current) {
+    for (StoreRule& rule : current) {
+      if (absl::c_linear_search(rules, rule)) rule.excluded.clear();
+    }
+    return absl::OkStatus();
+  });
+}
+
+absl::Status SetStoreRule(client::Client& client, Buckets& buckets, const StoreRule& added) {
+  RETURN_IF_ERROR(ChangeStoreRules(client, [&](std::vector<StoreRule>& rules) {
+    std::erase_if(rules, [&](const auto& rule) { return rule.destination == added.destination; });
+    rules.push_back(added);
+    if (rules.size() <= kReplicationTargetsMax) return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrCat("all buckets can be replicated to at most ",
+                                                   kReplicationTargetsMax, " destinations"));
+  }));
+  return EnforceStoreRules(client, buckets);
 }
 
 absl::Status AddStoreTargets(client::Client& client, Bucket& fresh) {

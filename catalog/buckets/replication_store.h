@@ -34,6 +34,8 @@ absl::Status ChangeReplication(Buckets& buckets, const std::string& name,
 // if they already do. A bucket that cannot have the rules stays as it is. Any other failure of a bucket is
 // returned after the others are done.
 absl::Status EnforceStoreRules(client::Client& client, Buckets& buckets);
+// Adds the rule, or replaces that of its destination, and enforces it.
+absl::Status SetStoreRule(client::Client& client, Buckets& buckets, const StoreRule& added);
 // The buckets that have or may need targets.
 absl::StatusOr<std::vector<Bucket>> ListReplicable(Buckets& buckets,
                                                    const std::vector<StoreRule>& rules);

@@ -83,7 +83,7 @@ json ToStored(const std::vector<Record>& records) {
 template <typename Value>
 bool FromStored(const json& stored, Value& value) {
   if (stored.type() != json(value).type()) return false;
-  if (stored.is_object() &&
+  if (stored.is_structured() &&
       !absl::c_all_of(stored, [](const json& one) { return one.is_string(); })) {
     return false;
   }
@@ -229,7 +229,9 @@ absl::StatusOr<std::vector<StoreRule>> ParseStoreRules(absl::string_view text) {
   bool sound = ParseList(text, "rules", rules);
   const json stored = json::parse(text, nullptr, /*allow_exceptions=*/false);
   for (size_t i = 0; sound && i < rules.size(); ++i) {
-    sound = FromStored(stored["rules"][i].value("remote_prefix", json("")), rules[i].remote_prefix);
+    const json& rule = stored["rules"][i];
+    sound = FromStored(rule.value("remote_prefix", json("")), rules[i].remote_prefix) &&
+            FromStored(rule.value("excluded", json::array()), rules[i].excluded);
   }
   if (sound) return rules;
   return absl::DataLossError("the record of 'ballast replicate add --all' is damaged");
@@ -241,6 +243,7 @@ std::string EncodeStoreRules(const std::vector<StoreRule>& rules) {
   for (size_t i = 0; i < rules.size(); ++i) {
     if (!rules[i].remote_prefix.empty())
       stored["rules"][i]["remote_prefix"] = rules[i].remote_prefix;
+    if (!rules[i].excluded.empty()) stored["rules"][i]["excluded"] = rules[i].excluded;
   }
   return client::RecordText(stored);
 }
@@ -279,6 +282,7 @@ void FollowStoreRules(const std::vector<StoreRule>& rules, const std::string& na
     target->rules = {{.id = "all",
                       .version_deletes = rule.permanent_deletes,
                       .existing_objects = !rule.only_new}};
+    if (rule.excluded.contains(name)) target->rules.clear();
   }
 }
 

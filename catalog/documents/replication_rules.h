@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <pugixml.hpp>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -91,6 +92,8 @@ struct StoreRule {
   bool only_new = false;
   uint64_t id = 0;  // random; new each time that the rule is added
   std::string remote_prefix = "";
+  // Of a new rule, until these buckets have recorded their exclusion. So none is sent meanwhile.
+  std::set<std::string> excluded = {};
 
   // With the prefix. A name that would be too long ends with a checksum.
   std::string RemoteName(const std::string& bucket) const;

@@ -72,6 +72,8 @@ absl::Status CheckAddRequest(const api::AddReplicationRequest& request) {
       (!request.remote_bucket().empty() || !request.prefixes().empty() || request.bind_only())) {
     return absl::InvalidArgumentError("--all takes no remote bucket, --prefix or --bind-only");
   }
+  if (!request.all() && !request.excluded().empty())
+    return absl::InvalidArgumentError("--exclude needs --all");
   if (const std::string& prefix = request.remote_prefix();
       !prefix.empty() &&
       (!request.all() || prefix.size() > kRemotePrefixBytesMax || prefix.front() == '-' ||
@@ -214,6 +216,10 @@ absl::StatusOr<s3::StoreRule> PlanStoreRule(Call& call, const api::AddReplicatio
   rule.permanent_deletes = request.permanent_deletes();
   rule.only_new = request.only_new();
   rule.id = MakeSeed();
+  for (const std::string& name : request.excluded()) {
+    RETURN_IF_ERROR(s3::Buckets(call.client).FindCurrent(name).status());
+    rule.excluded.insert(name);
+  }
   return rule;
 }
 
@@ -256,7 +262,8 @@ absl::StatusOr<bool> ReplicateAllBuckets(Call& call, const api::AddReplicationRe
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> all, buckets.List());
   bool all_versioned = true;
   for (const s3::Bucket& bucket : all) {
-    if (!bucket.view.empty() || !bucket.fork.empty()) continue;
+    if (!bucket.view.empty() || !bucket.fork.empty() || added.excluded.contains(bucket.name))
+      continue;
     const std::string name = added.RemoteName(bucket.name);
     ASSIGN_OR_RETURN(const bool versioned,
                      PrepareTarget(call, remote, destination, bucket, name, response));
@@ -272,15 +279,7 @@ absl::StatusOr<bool> ReplicateAllBuckets(Call& call, const api::AddReplicationRe
                        bucket.name, " ", destination.name));
     }
   }
-  RETURN_IF_ERROR(s3::ChangeStoreRules(call.client, [&](std::vector<s3::StoreRule>& rules) {
-    std::erase_if(rules, [&](const auto& rule) { return rule.destination == destination.name; });
-    rules.push_back(added);
-    return rules.size() <= kReplicationTargetsMax ? absl::OkStatus()
-                                                  : absl::InvalidArgumentError(absl::StrCat(
-                                                        "all buckets can be replicated to at most ",
-                                                        kReplicationTargetsMax, " destinations"));
-  }));
-  RETURN_IF_ERROR(s3::EnforceStoreRules(call.client, buckets));
+  RETURN_IF_ERROR(s3::SetStoreRule(call.client, buckets, added));
   return all_versioned;
 }
 
@@ -315,8 +314,10 @@ absl::StatusOr<api::AddReplicationResponse> AddReplication(
       *response.add_targets() = TargetMessage(bucket.name, target);
   }
   response.mutable_warnings()->Add(found.warnings.begin(), found.warnings.end());
-  const auto probed = absl::c_find_if(
-      response.targets(), [](const auto& target) { return target.bucket() != kUnbucketed; });
+  const auto probed = absl::c_find_if(response.targets(), [&](const auto& target) {
+    return target.bucket() != kUnbucketed &&
+           !absl::c_linear_search(request.excluded(), target.bucket());
+  });
   if (probed != response.targets().end())
     WarnOfLimitations(call, destination, probed->remote_bucket(), *response.mutable_warnings());
   return response;

@@ -135,6 +135,19 @@ class AttributesTest(WholeStoreCase):
         copy.wait()
         copy.run("replicate", "verify")
 
+    def test_a_bucket_that_a_new_rule_excludes_is_never_sent(self):
+        source, copy = self.source, self.copy
+        for name in ("private", "shared"):
+            source.create_bucket(name, versioned=False)
+            source.s3.put_object(Bucket=name, Key="k", Body=b"x")
+        source.add_destination("offsite", copy.url, copy.keys)
+        source.run("replicate", "add", "--all", "offsite", "--exclude", "private")
+        source.wait()
+        self.assertEqual([one["Name"] for one in copy.s3.list_buckets()["Buckets"]], ["shared"])
+        source.run("replicate", "add", "private", "offsite")
+        source.wait()
+        self.assertEqual(copy.run("ls").split(), ["private/k", "shared/k"])
+
     def test_the_keys_of_a_deleted_bucket_are_without_one_and_those_of_an_excluded_bucket_are_not(self):
         source, copy = self.source, self.copy
         for name in ("excluded", "deleted"):

@@ -35,6 +35,7 @@ struct ReplicateFlags {
   std::string remote_bucket;
   std::string remote_prefix;
   std::vector<std::string> prefixes;
+  std::vector<std::string> excluded;
   absl::Duration limit = absl::ZeroDuration();
   bool all = false;
   bool only_new = false;
@@ -142,6 +143,7 @@ absl::Status RunReplicateAdd(client::Command& command, const ReplicateFlags& fla
   request.set_only_new(flags.only_new);
   request.set_permanent_deletes(flags.permanent_deletes);
   request.set_bind_only(flags.bind_only);
+  request.mutable_excluded()->Add(flags.excluded.begin(), flags.excluded.end());
   request.set_remote_prefix(flags.remote_prefix);
   ASSIGN_OR_RETURN(const auto response, command.Call<api::AddReplicationResponse>(request));
   std::string text;
@@ -520,6 +522,7 @@ void AddReplicateVerbs(client::Verbs& verbs) {
                   /*required=*/false)
       .NoEnvironment()
       .Bool("--all", &flags->all, "Every bucket, also later ones")
+      .Texts("--exclude", &flags->excluded, "With --all: not this bucket; may be repeated")
       .String("--remote-prefix", &flags->remote_prefix,
               "With --all: put this before the names of the remote buckets")
       .Texts("--prefix", &flags->prefixes, "Only keys with this prefix; may be repeated")
