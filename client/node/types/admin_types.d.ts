@@ -518,6 +518,8 @@ export interface AddReplicationRequest {
   bind_only?: boolean;
   /** Only with `all`, and not for a Ballast: precedes the names of the remote buckets. Empty: as before, or none. */
   remote_prefix?: string;
+  /** only with `all`: existing buckets of which nothing is sent */
+  excluded?: string[];
 }
 
 export interface AddReplicationResponse {
@@ -1332,6 +1334,8 @@ export interface Destination {
   /** if not, `limitations` may be incomplete */
   probed: boolean;
   limitations: CopyLimitation[];
+  /** only in ListDestinations, and with a proxy */
+  has_proxy_credentials?: boolean;
   /** these three as in DestinationSettings */
   check_interval_ms: number;
   check_requests: number;
@@ -1359,6 +1363,8 @@ export interface DestinationInput {
   /** if not, `limitations` may be incomplete */
   probed?: boolean;
   limitations?: CopyLimitationInput[];
+  /** only in ListDestinations, and with a proxy */
+  has_proxy_credentials?: boolean;
   /** these three as in DestinationSettings */
   check_interval_ms?: number;
   check_requests?: number;
@@ -3138,6 +3144,10 @@ export interface OpenIdProvider {
   warnings: string[];
   /** of Kubernetes, each as NAMESPACE/NAME=POLICY,... */
   service_accounts: string[];
+  /** these three only from ListOpenIdProviders */
+  has_jwks?: boolean;
+  has_authorities?: boolean;
+  has_client_secret?: boolean;
 }
 
 /** Digests of the values that a source has supplied (catalog/FORMATS.md). */
@@ -5217,4 +5227,7 @@ export interface Webhook {
   dropped_events: number;
   first_dropped_unix_ms: number;
   last_dropped_unix_ms: number;
+  /** these two only for a webhook of AddWebhook */
+  has_token?: boolean;
+  has_authorities?: boolean;
 }

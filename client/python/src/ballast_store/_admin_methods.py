@@ -1056,17 +1056,18 @@ class AdminMethods(AdminCalls):
     def add_replication(
             self, *, bucket: str | None = None, all: bool | None = None, destination: str | None = None,
             remote_bucket: str | None = None, prefixes: Sequence[str] | None = None, only_new: bool | None = None,
-            permanent_deletes: bool | None = None, bind_only: bool | None = None,
-            remote_prefix: str | None = None) -> m.AddReplicationResponse:
+            permanent_deletes: bool | None = None, bind_only: bool | None = None, remote_prefix: str | None = None,
+            excluded: Sequence[str] | None = None) -> m.AddReplicationResponse:
         """Replicates a bucket, or all. Tests the destination, and creates missing buckets there. `bucket`: or `all`.
         `remote_bucket`: empty: the bucket's own name; not with `all`. `prefixes`: none: all keys; not with `all`.
         `only_new`: existing objects are not copied. `permanent_deletes`: deletions that destroy data at the destination
         are sent too. `bind_only`: changes no rule: PutBucketReplication sets them; not with `all`. `remote_prefix`:
-        Only with `all`, and not for a Ballast: precedes the names of the remote buckets. Empty: as before, or none."""
+        Only with `all`, and not for a Ballast: precedes the names of the remote buckets. Empty: as before, or none.
+        `excluded`: only with `all`: existing buckets of which nothing is sent."""
         return self._call("AddReplication", "EFFECT_IDEMPOTENT", m.AddReplicationRequest, m.AddReplicationResponse,
                           bucket=bucket, all=all, destination=destination, remote_bucket=remote_bucket,
                           prefixes=prefixes, only_new=only_new, permanent_deletes=permanent_deletes,
-                          bind_only=bind_only, remote_prefix=remote_prefix)
+                          bind_only=bind_only, remote_prefix=remote_prefix, excluded=excluded)
 
     def remove_replication(
             self, *, bucket: str | None = None, all: bool | None = None, destination: str | None = None,

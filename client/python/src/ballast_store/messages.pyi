@@ -1019,7 +1019,8 @@ class AddReplicationRequest(_Message):
     permanent_deletes: bool
     bind_only: bool
     remote_prefix: str
-    def __init__(self, *, bucket: str | None = ..., all: bool | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., prefixes: Sequence[str] | None = ..., only_new: bool | None = ..., permanent_deletes: bool | None = ..., bind_only: bool | None = ..., remote_prefix: str | None = ...) -> None: ...
+    excluded: Sequence[str]
+    def __init__(self, *, bucket: str | None = ..., all: bool | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., prefixes: Sequence[str] | None = ..., only_new: bool | None = ..., permanent_deletes: bool | None = ..., bind_only: bool | None = ..., remote_prefix: str | None = ..., excluded: Sequence[str] | None = ...) -> None: ...
 
 class AddReplicationResponse(_Message):
     targets: Sequence[ReplicationTarget]
@@ -1431,10 +1432,11 @@ class Destination(_Message):
     proxy: str
     probed: bool
     limitations: Sequence[CopyLimitation]
+    has_proxy_credentials: bool
     check_interval_ms: int
     check_requests: int
     check_bytes: int
-    def __init__(self, *, name: str | None = ..., url: str | None = ..., region: str | None = ..., access_key_id: str | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ..., has_authorities: bool | None = ..., buckets: Sequence[str] | None = ..., all_buckets: bool | None = ..., temporary: bool | None = ..., proxy: str | None = ..., probed: bool | None = ..., limitations: Sequence[CopyLimitation | dict[str, Any]] | None = ..., check_interval_ms: int | None = ..., check_requests: int | None = ..., check_bytes: int | None = ...) -> None: ...
+    def __init__(self, *, name: str | None = ..., url: str | None = ..., region: str | None = ..., access_key_id: str | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ..., has_authorities: bool | None = ..., buckets: Sequence[str] | None = ..., all_buckets: bool | None = ..., temporary: bool | None = ..., proxy: str | None = ..., probed: bool | None = ..., limitations: Sequence[CopyLimitation | dict[str, Any]] | None = ..., has_proxy_credentials: bool | None = ..., check_interval_ms: int | None = ..., check_requests: int | None = ..., check_bytes: int | None = ...) -> None: ...
 
 class DestinationResponse(_Message):
     destination: Destination
@@ -2241,7 +2243,10 @@ class OpenIdProvider(_Message):
     from_variables: bool
     warnings: Sequence[str]
     service_accounts: Sequence[str]
-    def __init__(self, *, name: str | None = ..., role_arn: str | None = ..., config_url: str | None = ..., issuer: str | None = ..., client_id: str | None = ..., scopes: Sequence[str] | None = ..., redirect_uri: str | None = ..., display_name: str | None = ..., policy_claim: str | None = ..., role_policies: Sequence[str] | None = ..., groups_claim: str | None = ..., conditions: Sequence[OpenIdCondition | dict[str, Any]] | None = ..., any_subject: bool | None = ..., claim_userinfo: bool | None = ..., from_variables: bool | None = ..., warnings: Sequence[str] | None = ..., service_accounts: Sequence[str] | None = ...) -> None: ...
+    has_jwks: bool
+    has_authorities: bool
+    has_client_secret: bool
+    def __init__(self, *, name: str | None = ..., role_arn: str | None = ..., config_url: str | None = ..., issuer: str | None = ..., client_id: str | None = ..., scopes: Sequence[str] | None = ..., redirect_uri: str | None = ..., display_name: str | None = ..., policy_claim: str | None = ..., role_policies: Sequence[str] | None = ..., groups_claim: str | None = ..., conditions: Sequence[OpenIdCondition | dict[str, Any]] | None = ..., any_subject: bool | None = ..., claim_userinfo: bool | None = ..., from_variables: bool | None = ..., warnings: Sequence[str] | None = ..., service_accounts: Sequence[str] | None = ..., has_jwks: bool | None = ..., has_authorities: bool | None = ..., has_client_secret: bool | None = ...) -> None: ...
 
 class OriginEntry(_Message):
     name: str
@@ -3358,4 +3363,6 @@ class Webhook(_Message):
     dropped_events: int
     first_dropped_unix_ms: int
     last_dropped_unix_ms: int
-    def __init__(self, *, name: str | None = ..., arn: str | None = ..., origin: str | None = ..., format: str | None = ..., buckets: Sequence[str] | None = ..., backlog_events: int | None = ..., oldest_unix_ms: int | None = ..., full_shards: int | None = ..., backlog_bytes: int | None = ..., used_percent: int | None = ..., failing_keys: int | None = ..., error: str | None = ..., dropped_events: int | None = ..., first_dropped_unix_ms: int | None = ..., last_dropped_unix_ms: int | None = ...) -> None: ...
+    has_token: bool
+    has_authorities: bool
+    def __init__(self, *, name: str | None = ..., arn: str | None = ..., origin: str | None = ..., format: str | None = ..., buckets: Sequence[str] | None = ..., backlog_events: int | None = ..., oldest_unix_ms: int | None = ..., full_shards: int | None = ..., backlog_bytes: int | None = ..., used_percent: int | None = ..., failing_keys: int | None = ..., error: str | None = ..., dropped_events: int | None = ..., first_dropped_unix_ms: int | None = ..., last_dropped_unix_ms: int | None = ..., has_token: bool | None = ..., has_authorities: bool | None = ...) -> None: ...
