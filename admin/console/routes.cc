@@ -324,12 +324,8 @@ absl::Status Routes::HandleRights(Exchange& exchange) {
                    endpoint_.router().buckets().FindCurrent(std::string(query.Get("bucket"))));
   const iam::Principal& principal = exchange.visitor.principal;
   const admin::Grant grant = admin::GrantOf(principal, exchange.request);
-  nlohmann::json rights = nlohmann::json::object();
-  for (const auto& one :
-       EffectiveRights(principal, {bucket}, RealClock().WallNow(), grant.context)) {
-    for (const std::string& word : one.all_keys()) rights[word] = true;
-    for (const std::string& word : one.some_keys()) rights[word] = true;
-  }
+  nlohmann::json rights = {
+      {"actions", AllowedChanges(principal, bucket, RealClock().WallNow(), grant.context)}};
   const api::UndeleteRequest undelete;
   const auto reach = admin::ReachOf(admin::Method::Of(undelete), grant);
   if (reach.ok() && (*reach == admin::Reach::kStore ||

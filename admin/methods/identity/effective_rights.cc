@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "admin/methods/identity/effective_rights.h"
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -85,27 +86,32 @@ iam::Context PlainRequestContext(absl::Time now, iam::Context context) {
   return context;
 }
 
+size_t CountAllowedKeys(const iam::Principal& principal, const iam::Action& action,
+                        const Bucket& bucket, const std::set<std::string>& keys,
+                        const iam::Context& context) {
+  // An object without an ACL, which a published bucket lets everybody read.
+  const iam::ObjectAccess object = AccessOf(*bucket.access, v1::ObjectInfo());
+  return std::ranges::count_if(keys, [&](const std::string& key) {
+    iam::AccessRequest request{principal, action, *bucket.access, bucket.name};
+    request.context = context;
+    if (action.scope != iam::Action::Scope::kBucket) {
+      request.key = key;
+    } else {
+      request.context["s3:prefix"] = {key};
+    }
+    if (action.scope == iam::Action::Scope::kObject) request.object = &object;
+    return iam::Evaluate(std::move(request)).allowed;
+  });
+}
+
 v1::admin::BucketRights RightsIn(const iam::Principal& principal, const Bucket& bucket,
                                  std::set<std::string> keys, const iam::Context& context) {
   AddSampleKeys(SampleResources(bucket.policy, principal.account), keys);
   v1::admin::BucketRights rights;
   rights.set_bucket(bucket.name);
   for (const auto& [word, name] : kSummarizedActions) {
-    const iam::Action& action = *iam::FindAction(name);
-    size_t allowed = 0;
-    for (const std::string& key : keys) {
-      iam::AccessRequest request{principal, action, *bucket.access, bucket.name};
-      request.context = context;
-      if (action.scope != iam::Action::Scope::kBucket) {
-        request.key = key;
-      } else {
-        request.context["s3:prefix"] = {key};
-      }
-      // An object without an ACL, which a published bucket lets everybody read.
-      const iam::ObjectAccess object = AccessOf(*bucket.access, v1::ObjectInfo());
-      if (action.scope == iam::Action::Scope::kObject) request.object = &object;
-      allowed += iam::Evaluate(std::move(request)).allowed ? 1 : 0;
-    }
+    const size_t allowed =
+        CountAllowedKeys(principal, *iam::FindAction(name), bucket, keys, context);
     if (allowed > 0)
       *(allowed == keys.size() ? rights.add_all_keys() : rights.add_some_keys()) = word;
   }
@@ -129,6 +135,23 @@ google::protobuf::RepeatedPtrField<v1::admin::BucketRights> EffectiveRights(
     if (!rights.all_keys().empty() || !rights.some_keys().empty()) all.Add(std::move(rights));
   }
   return all;
+}
+
+std::vector<std::string> AllowedChanges(const iam::Principal& principal, const Bucket& bucket,
+                                        absl::Time now, const iam::Context& known) {
+  if (bucket.access == nullptr) return {};
+  const iam::Context context = PlainRequestContext(now, known);
+  std::set<std::string> keys = {kUnnamedKey};
+  AddSampleKeys(SampleResources(principal), keys);
+  AddSampleKeys(SampleResources(bucket.policy, principal.account), keys);
+  std::vector<std::string> names;
+  for (const iam::Action& action : iam::Actions()) {
+    if (action.scope != iam::Action::Scope::kService && !action.reads() &&
+        CountAllowedKeys(principal, action, bucket, keys, context) > 0) {
+      names.emplace_back(action.name);
+    }
+  }
+  return names;
 }
 
 bool MayCreateBuckets(const iam::Principal& principal, absl::Time now, const iam::Context& known) {

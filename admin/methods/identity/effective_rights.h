@@ -21,6 +21,10 @@ google::protobuf::RepeatedPtrField<v1::admin::BucketRights> EffectiveRights(
     const iam::Principal& principal, const std::vector<Bucket>& buckets, absl::Time now,
     const iam::Context& known = {});
 
+// The names of the actions with which it may change the bucket or some of its objects.
+std::vector<std::string> AllowedChanges(const iam::Principal& principal, const Bucket& bucket,
+                                        absl::Time now, const iam::Context& known);
+
 // Whether it may create a bucket of some name.
 bool MayCreateBuckets(const iam::Principal& principal, absl::Time now,
                       const iam::Context& known = {});

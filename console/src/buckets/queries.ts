@@ -39,23 +39,24 @@ export function useViews() {
 }
 
 interface Rights {
-  write?: boolean;
-  delete?: boolean;
+  /** The actions that change something, such as "s3:PutObject". */
+  actions: string[];
   /** Only if it may restore what the undo window keeps. */
   undo?: UndoState;
 }
 
-/** What the session may do to at least some objects of a bucket. If that is unknown, the server decides. */
-export function useRights(bucket: string): Rights & { isLoading: boolean } {
+/** What the session may do to a bucket, or to at least some of its objects. If that is unknown, the server decides. */
+export function useRights(bucket: string) {
   const { role, read_only } = useSession();
   const { data, error, isLoading } = useQuery({
     queryKey: [BUCKETS, bucket, "rights"],
     queryFn: () => apiJson<Rights>(`api/rights?bucket=${encodeURIComponent(bucket)}`),
     enabled: !read_only,
   });
-  if (read_only || hasStatus(error, 404)) return { isLoading };
-  const assumed = role === "admin" || error !== null;
-  return { ...(data ?? { write: assumed, delete: assumed }), isLoading };
+  const isClosed = read_only || hasStatus(error, 404);
+  const may = (action: string) => !isClosed && (data?.actions.includes(action) ?? (role === "admin" || error !== null));
+  const undo = isClosed ? undefined : data?.undo;
+  return { may, write: may("s3:PutObject"), delete: may("s3:DeleteObject"), undo, isLoading };
 }
 
 export function useOrigin(name: string) {

@@ -54,6 +54,18 @@ test("a user who may not write, and reads only one prefix, reaches it, and is to
   expect(adminCalls).toBe(0);
 });
 
+test("a user is offered to save only the settings that they may change", async ({ page, open, api, store }) => {
+  await fillBucket(api, "team", ["a.txt"]);
+  await store.ballast("user", "create", "tom");
+  const Action = ["s3:Get*", "s3:List*", "s3:PutLifecycleConfiguration"];
+  const Statement = [{ Effect: "Allow", Action, Resource: "arn:aws:s3:::team*" }];
+  await writeFile(join(store.directory, "tom.json"), JSON.stringify({ Version: "2012-10-17", Statement }));
+  await store.ballast("policy", "set", "--user", "tom", "tom.json");
+  await open("/buckets/team/settings", { key: await createKey(store, "--user", "tom") });
+  await expect(page.getByLabel("Policy in JSON")).not.toBeEditable();
+  await expect(page.getByRole("button", { name: /^(Delete|Save|Remove|Add|Empty)/ })).toHaveAccessibleName(/lifecycle/);
+});
+
 test("a read-only key sees usage and keys, and is offered no changes @full", async ({ page, open, api, store }) => {
   await fillBucket(api, "viewed", ["a.txt"]);
   await open("/buckets/viewed", { key: await createKey(store, "--read-only") });

@@ -2,12 +2,11 @@
 
 import { Alert, Anchor, Button, Group } from "@mantine/core";
 import { IconHistory } from "@tabler/icons-react";
-import { useMemo } from "react";
 import { Link, useNavigate } from "react-router";
 import { useSession } from "../../api";
-import { SessionContext } from "../../api/session";
 import type { Moment } from "../../s3/buckets";
 import { Browser } from "../browse/Browser";
+import { Editable } from "../Editable";
 import { Name } from "../Name";
 import { tabPath } from "../paths";
 import { useViews } from "../queries";
@@ -18,7 +17,6 @@ import { momentText } from "./views";
 /** The objects of the view `name`, as a read-only key sees them. */
 export function ViewPage({ name, moment }: { name: string; moment: Moment }) {
   const session = useSession();
-  const reader = useMemo(() => ({ ...session, read_only: true }), [session]);
   const navigate = useNavigate();
   const listed = useViews().data?.find((view) => view.name === name);
   const remove = useViewRemoval(() => navigate("/buckets"));
@@ -49,9 +47,9 @@ export function ViewPage({ name, moment }: { name: string; moment: Moment }) {
         </Group>
       </Alert>
       {!listed?.orphaned && (
-        <SessionContext value={reader}>
+        <Editable when={false}>
           <Browser bucket={name} />
-        </SessionContext>
+        </Editable>
       )}
     </>
   );

@@ -11,6 +11,7 @@ import { downloadObject, headObject } from "../../s3/objects";
 import type { ObjectRef } from "../../s3/target";
 import { notifyError, useDialogOpen } from "../../ui";
 import { openDelete } from "../DeleteDialog";
+import { Editable } from "../Editable";
 import { TransferButtons } from "../files/TransferButtons";
 import { useMoment } from "../history/views";
 import { Name } from "../Name";
@@ -126,10 +127,14 @@ function ObjectDetails({ object, onVersion, onClose }: Props) {
           <Versions bucket={bucket} objectKey={key} onShow={showVersion} onChange={() => setTab("versions")} />
         </Tabs.Panel>
         <Tabs.Panel value="tags">
-          <TagEditor key={versionId} resource={object} />
+          <Editable when={rights.may(versionId ? "s3:PutObjectVersionTagging" : "s3:PutObjectTagging")}>
+            <TagEditor key={versionId} resource={object} />
+          </Editable>
         </Tabs.Panel>
         <Tabs.Panel value="lock">
-          <ObjectLock key={versionId} object={object} />
+          <Editable when={rights.may("s3:PutObjectRetention") || rights.may("s3:PutObjectLegalHold")}>
+            <ObjectLock key={versionId} object={object} />
+          </Editable>
         </Tabs.Panel>
         <Tabs.Panel value="placement">
           <Placement object={object} />

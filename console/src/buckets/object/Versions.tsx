@@ -4,12 +4,11 @@ import { ActionIcon, Anchor, Badge, Button, Checkbox, Group, Stack, Table, Text 
 import { IconDownload, IconTrash } from "@tabler/icons-react";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { Loaded } from "../../access/forms/Loaded";
-import { useSession } from "../../api";
 import { type Entry, listVersionsOf } from "../../s3/listing";
 import { deleteObject, downloadObject, restoreVersion } from "../../s3/objects";
 import type { ObjectRef, Query } from "../../s3/target";
 import { confirm, ErrorAlert, formatBytes, formatTime, notifyError } from "../../ui";
-import { BUCKETS, useBucketLock, useChange, useVersioning } from "../queries";
+import { BUCKETS, useBucketLock, useChange, useRights, useVersioning } from "../queries";
 import { RestoreButton } from "../undo/RestoreButton";
 import { useUndoNotice } from "../undo/window";
 
@@ -24,7 +23,7 @@ interface Props {
 }
 
 export function Versions({ bucket, objectKey: key, onShow, onChange }: Props) {
-  const { read_only } = useSession();
+  const rights = useRights(bucket);
   const keepsVersions = useVersioning(bucket).data === "Enabled";
   const mayBeLocked = useBucketLock(bucket).data?.enabled !== false;
   const notice = useUndoNotice(bucket);
@@ -91,7 +90,7 @@ export function Versions({ bucket, objectKey: key, onShow, onChange }: Props) {
         </Table.Td>
         <Table.Td className="fit-cell">
           <Group gap={4} wrap="nowrap" justify="flex-end" miw="max-content">
-            {!read_only && !isDeleteMarker && !isLatest && (
+            {rights.write && !isDeleteMarker && !isLatest && (
               <RestoreButton disabled={change.isPending} run={() => restore(version)} />
             )}
             {!isDeleteMarker && (
@@ -104,7 +103,7 @@ export function Versions({ bucket, objectKey: key, onShow, onChange }: Props) {
                 <IconDownload size={16} />
               </ActionIcon>
             )}
-            {!read_only && (
+            {rights.may("s3:DeleteObjectVersion") && (
               <ActionIcon
                 variant="subtle"
                 color="red"

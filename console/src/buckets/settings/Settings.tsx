@@ -2,11 +2,12 @@
 
 import { Anchor, Group, SimpleGrid, Stack, Text } from "@mantine/core";
 import { type ReactNode, useId } from "react";
-import { useSees, useSession } from "../../api";
+import { useSees } from "../../api";
 import { Rules } from "../../replication/Rules";
 import { Panel } from "../../ui";
+import { Editable } from "../Editable";
 import { Forks } from "../history/Forks";
-import { useFork } from "../queries";
+import { useFork, useRights } from "../queries";
 import { TagEditor } from "../TagEditor";
 import { UndoWindow } from "../undo/UndoWindow";
 import { Acl } from "./Acl";
@@ -28,6 +29,22 @@ import { Website } from "./Website";
 
 /** Forms, by the names that catalog/documents/setting_table.cc gives their settings. */
 type Column = Record<string, ReactNode>;
+
+/** The action that saves a setting through S3. */
+const ACTIONS: Record<string, string | undefined> = {
+  tags: "s3:PutBucketTagging",
+  versioning: "s3:PutBucketVersioning",
+  "object lock": "s3:PutBucketObjectLockConfiguration",
+  "default encryption": "s3:PutEncryptionConfiguration",
+  lifecycle: "s3:PutLifecycleConfiguration",
+  notifications: "s3:PutBucketNotification",
+  policy: "s3:PutBucketPolicy",
+  "public access block": "s3:PutBucketPublicAccessBlock",
+  ACL: "s3:PutBucketAcl",
+  "ownership controls": "s3:PutBucketOwnershipControls",
+  CORS: "s3:PutBucketCORS",
+  website: "s3:PutBucketWebsite",
+};
 
 function sectionsOf(bucket: string, adminApi: boolean, isFork: boolean): Record<string, Column[]> {
   return {
@@ -80,7 +97,8 @@ function sectionsOf(bucket: string, adminApi: boolean, isFork: boolean): Record<
 
 /** Each panel loads on its own, because a key may have the right to only some settings. */
 export function Settings({ bucket }: { bucket: string }) {
-  const { read_only } = useSession();
+  const { may } = useRights(bucket);
+  const maySave = (action?: string) => action === undefined || may(action);
   const id = useId();
   const fork = useFork(bucket);
   const sections = Object.entries(sectionsOf(bucket, useSees("ListBuckets"), fork !== undefined));
@@ -90,7 +108,7 @@ export function Settings({ bucket }: { bucket: string }) {
         ([name, form]) =>
           form && (
             <Stack key={name} className="setting" data-setting={name}>
-              {form}
+              <Editable when={maySave(ACTIONS[name])}>{form}</Editable>
             </Stack>
           ),
       )}
@@ -118,7 +136,7 @@ export function Settings({ bucket }: { bucket: string }) {
           <SimpleGrid cols={{ base: 1, md: 2 }}>{columns.map(column)}</SimpleGrid>
         </div>
       ))}
-      {!read_only && <DeleteBucket bucket={bucket} />}
+      {may("s3:DeleteBucket") && <DeleteBucket bucket={bucket} />}
     </Stack>
   );
 }
