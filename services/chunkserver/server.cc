@@ -24,6 +24,7 @@
 #include "common/rpc/server/grpc_server.h"
 #include "common/rpc/server/own_address.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "services/chunkserver/control/compactor.h"
 #include "services/chunkserver/control/copies/chunk_copier.h"
 #include "services/chunkserver/control/copies/grpc_chunk_sources.h"

@@ -31,6 +31,7 @@
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
 #include "common/types/cluster/nodes.h"
+#include "common/types/error_texts.h"
 #include "protos/admin_machines.pb.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/maintenance.pb.h"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/rpc/trust/trust_agent.h"
+#include "common/types/error_texts.h"
 
 #include <algorithm>
 #include <set>

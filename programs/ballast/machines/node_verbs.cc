@@ -24,6 +24,7 @@
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server/own_address.h"
 #include "common/rpc/trust/process_security.h"
+#include "common/types/error_texts.h"
 #include "programs/ballast/cluster/server_arguments.h"
 #include "programs/ballast/machines/verbs.h"
 #include "programs/ballast/output/text_output.h"

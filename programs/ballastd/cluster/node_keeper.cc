@@ -25,6 +25,7 @@
 #include "common/security/crypto.h"
 #include "common/types/cluster/nodes.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "programs/ballastd/process/restart.h"
 #include "protos/drain_service.pb.h"
 

@@ -14,6 +14,7 @@
 #include "common/rpc/trust/rpc_roles.h"
 #include "common/rpc/unary_call.h"
 #include "common/types/cluster/nodes.h"
+#include "common/types/error_texts.h"
 #include "programs/ballastd/addresses.h"
 #include "programs/ballastd/membership/enrollment.h"
 #include "protos/cluster_service.pb.h"

@@ -14,6 +14,7 @@
 #include "common/rpc/bulk/bulk_frame.h"
 #include "common/rpc/rpc_limits.h"
 #include "common/security/tls_stream.h"
+#include "common/types/error_texts.h"
 #include "services/chunkserver/rpc/bulk_request.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 #include "tests/integration/chunkserver/fake_own_servers.h"

@@ -14,6 +14,7 @@
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/rpc_limits.h"
 #include "common/rpc/trust/rpc_roles.h"
+#include "common/types/error_texts.h"
 #include "common/types/limits.h"
 #include "gmock/gmock.h"
 #include "tests/integration/rpc/other_user.h"

@@ -16,6 +16,7 @@
 #include "common/rpc/status_bridge.h"
 #include "common/rpc/trust/process_security.h"
 #include "common/types/error.h"
+#include "common/types/error_texts.h"
 #include "protos/shardctl_service.grpc.pb.h"
 
 namespace ballast {
