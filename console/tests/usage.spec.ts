@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import type { UsageReport } from "../src/api/admin_types";
 import { Api } from "./support/api";
 import { expect, test } from "./support/fixtures";
 import { rootKey } from "./support/store";
@@ -8,19 +9,10 @@ test("usage is ranked and drawn, and a user sees only their own @full", async ({
   const store = await startStore({ disks: ["disk1"] });
   const root = await Api.login(request, store, rootKey);
   await root.s3("PUT", "/large");
-  // The first measurement, from which buckets grow, comes with the first counts.
   await root.s3("PUT", "/large/k", Buffer.alloc(4096));
-  const report = async () => (await store.ballast<{ rows: { growth_bytes: number }[] }>("usage"))[0]?.rows[0];
-  let number = 0;
-  await expect
-    .poll(
-      async () => {
-        await root.s3("PUT", "/large/probe", Buffer.alloc(++number));
-        return (await report())?.growth_bytes;
-      },
-      { timeout: 90_000, intervals: [1000] },
-    )
-    .toBeGreaterThan(0);
+  // Traffic is reported only after the endpoint has stored its counts, which it does every 30 seconds.
+  const received = async () => (await store.ballast<UsageReport>("usage"))[0]?.rows[0]?.traffic?.received_bytes ?? 0;
+  await expect.poll(received, { timeout: 90_000, intervals: [1000] }).toBeGreaterThan(0);
   await store.ballast("user", "create", "alice", "--create-buckets");
   const key = await store.createKey("--user", "alice");
   const alice = await Api.login(request, store, key);
@@ -30,7 +22,8 @@ test("usage is ranked and drawn, and a user sees only their own @full", async ({
   await open("/usage", { store });
   const panel = (name: string) => page.getByRole("region", { name, exact: true });
   await expect(panel("Largest").getByRole("listitem")).toHaveText([/^large4/, "growing2.0 KiB"]);
-  await expect(panel("Fastest-growing").getByRole("listitem")).toHaveText(["growing+2.0 KiB", /^large\+/]);
+  // A bucket that was created within the period has grown by its whole size.
+  await expect(panel("Fastest-growing").getByRole("listitem")).toHaveText(["large+4.0 KiB", "growing+2.0 KiB"]);
   await expect(panel("Most traffic")).toContainText("large");
   await page.getByRole("button", { name: "growing" }).click();
   await expect(panel("Stored")).toContainText("Now2.0 KiB");
