@@ -5,8 +5,9 @@ import { findRow, listPage, type Row } from "./listing";
 import { Slots } from "./slots";
 import type { Query } from "./target";
 
+/** Lower case alone is not enough: it has two forms of “Σ”, and keeps “ß” apart from “SS”. */
 function folded(text: string): string {
-  return text.normalize().toLowerCase();
+  return text.toLowerCase().toUpperCase().normalize();
 }
 
 /**

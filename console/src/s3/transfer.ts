@@ -52,14 +52,27 @@ export function objectionTo({ bucket, toBucket, steps }: Transfer): string | und
   return undefined;
 }
 
-/** The destinations that are existing directories. A key that may not list the destination finds none. */
+/** False also for an access key that may not list it. */
+async function exists(bucket: string, key: string): Promise<boolean> {
+  const row = await findRow(bucket, key).catch((error) => (hasStatus(error, 403) ? undefined : Promise.reject(error)));
+  return row !== undefined;
+}
+
+/**
+ * S3 allows an object and a directory of one name, but a file system does not, so their zip file cannot be extracted.
+ * The check takes a request, and is therefore only made for a single item, whose name the user can change.
+ */
+export async function findNameClash({ toBucket, steps }: Transfer): Promise<string | undefined> {
+  const to = steps.length === 1 ? steps[0]?.to : undefined;
+  if (!to || !(await exists(toBucket, isDirectory(to) ? to.slice(0, -1) : `${to}/`))) return undefined;
+  return `The destination has ${isDirectory(to) ? "an object" : "a directory"} of this name. Choose another name.`;
+}
+
+/** The destinations that are existing directories. */
 export async function findMerges({ toBucket, steps }: Transfer): Promise<string[]> {
   const found: string[] = [];
   for (const { to } of steps.filter(({ to }) => isDirectory(to))) {
-    const row = await findRow(toBucket, to).catch((error) =>
-      hasStatus(error, 403) ? undefined : Promise.reject(error),
-    );
-    if (row) found.push(to);
+    if (await exists(toBucket, to)) found.push(to);
   }
   return found;
 }

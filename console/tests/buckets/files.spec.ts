@@ -37,6 +37,7 @@ test("files are renamed, moved, found and downloaded by keyboard alone", async (
   await page.keyboard.type("new\n");
   await expect(rows(page)).toHaveText(["docs/", "done/", "new.csv"]);
   await expect(page.getByRole("dialog")).toBeHidden();
+  await expect(row(page, "new.csv")).toBeFocused();
 
   await tabTo(page, "Select docs/", "Shift+Tab");
   await press(page, "Space");
@@ -51,12 +52,16 @@ test("files are renamed, moved, found and downloaded by keyboard alone", async (
   await expect(button(move, "Do not merge")).toBeFocused();
   await press(page, "Tab", "Enter");
   await expect(button(move, "Skip")).toBeFocused();
+  const [skip, clip] = [button(move, "Skip"), move.locator(".mantine-Alert-message")];
+  const room = ((await skip.boundingBox())?.x ?? 0) - ((await clip.boundingBox())?.x ?? 0);
+  expect(room, "room for the focus ring").toBeGreaterThan(3);
   expect([await read(api, "/desk/docs/a.txt"), await read(api, "/desk/done/docs/a.txt")]).toEqual([
     "docs/a.txt",
     "earlier",
   ]);
   await press(page, "Tab", "Enter");
   await expect(move).toBeHidden();
+  await expect(row(page, "done/")).toBeFocused();
   expect(await storedKeys(api, "desk")).toEqual(["done/docs/a.txt", "done/docs/sub/Été-13377.txt", "new.csv"]);
   expect(await read(api, "/desk/done/docs/a.txt")).toBe("docs/a.txt");
   for (const path of ["/desk/new.csv", target("desk", "done/docs/sub/Été-13377.txt")]) {
@@ -80,6 +85,31 @@ test("files are renamed, moved, found and downloaded by keyboard alone", async (
   const script = "import sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); print(*z.namelist(), z.testzip())";
   const content = execFileSync("python3", ["-X", "utf8", "-c", script, await file.path()], { encoding: "utf8" });
   expect(content).toBe("docs/a.txt docs/sub/Été-13377.txt None\n");
+});
+
+test("a name is not shared with a directory, and is found in any letter case", async ({ page, open, api }) => {
+  await fillBucket(api, "cases", ["dir/a", "file", "Straße", "οδοσήμανση"]);
+  await open("/buckets/cases");
+  for (const [from, to, kind] of [
+    ["file", "dir", "a directory"],
+    ["dir/", "file", "an object"],
+  ] as const) {
+    await row(page, from).press("F2");
+    await dialog(page, "Rename").getByLabel("Name").fill(to);
+    await press(page, "Enter");
+    await expect(dialog(page, "Rename").getByRole("alert")).toContainText(`has ${kind} of this name`);
+    await button(dialog(page, "Rename"), "Cancel").click();
+    await expect(page.getByRole("dialog")).toBeHidden();
+  }
+  await row(page, "file").press("Delete");
+  await button(dialog(page, "Delete objects"), "Delete").press("Enter");
+  await expect(row(page, "οδοσήμανση")).toBeFocused();
+
+  for (const [text, name] of Object.entries({ STRASSE: "Straße", ΟΔΟΣ: "οδοσήμανση" })) {
+    await page.getByRole("searchbox").fill(text);
+    await press(page, "Enter");
+    await expect(rows(page)).toHaveText([name]);
+  }
 });
 
 test("a move deletes only what it has copied, and what is unchanged", async ({ page, open, api }) => {

@@ -1,12 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Checkbox, Table } from "@mantine/core";
-import { type Dispatch, type KeyboardEvent, type SetStateAction, useCallback } from "react";
+import {
+  type Dispatch,
+  type FocusEvent,
+  type KeyboardEvent,
+  type RefObject,
+  type SetStateAction,
+  useCallback,
+  useLayoutEffect,
+  useRef,
+} from "react";
 import type { Row } from "../../s3/listing";
 import { bucketPath, directoryOf, type Place } from "../paths";
 import { ObjectRow } from "./ObjectRow";
 
+/** Focuses the name in this row, or in the last one if there are fewer. */
+export function focusRow(body: HTMLTableSectionElement | null, index: number) {
+  body?.rows[Math.min(index, body.rows.length - 1)]?.querySelector("a")?.focus({ preventScroll: true });
+}
+
 interface Props {
+  body: RefObject<HTMLTableSectionElement | null>;
   bucket: string;
   place: Place;
   rows: Row[];
@@ -16,7 +31,7 @@ interface Props {
   onShortcut: (event: KeyboardEvent, rowKey: string) => void;
 }
 
-export function ObjectTable({ bucket, place, rows, checked, onChecked, onShortcut }: Props) {
+export function ObjectTable({ body, bucket, place, rows, checked, onChecked, onShortcut }: Props) {
   const count = rows.filter((row) => checked.has(row.key)).length;
   const toggle = useCallback(
     (key: string) =>
@@ -27,6 +42,18 @@ export function ObjectTable({ bucket, place, rows, checked, onChecked, onShortcu
       }),
     [onChecked],
   );
+  // When the row with the focus disappears, the one that takes its place gets the focus.
+  const focused = useRef<{ row: Element; index: number }>(undefined);
+  const onFocus = ({ target }: FocusEvent<HTMLElement>) => {
+    const row = target.closest("tr");
+    if (row) focused.current = { row, index: row.sectionRowIndex };
+  };
+  useLayoutEffect(() => {
+    const last = focused.current;
+    if (!last || last.row.isConnected) return;
+    focused.current = undefined;
+    if (document.activeElement === document.body) focusRow(body.current, last.index);
+  });
   const onKeyDown = (event: KeyboardEvent<HTMLTableSectionElement>) => {
     const cell = (event.target as Element).closest("td");
     const index = cell?.closest("tr")?.sectionRowIndex ?? 0;
@@ -57,7 +84,7 @@ export function ObjectTable({ bucket, place, rows, checked, onChecked, onShortcu
           <Table.Th aria-label="Actions" visibleFrom="xs" />
         </Table.Tr>
       </Table.Thead>
-      <Table.Tbody onKeyDown={onKeyDown}>
+      <Table.Tbody ref={body} onFocus={onFocus} onKeyDown={onKeyDown}>
         {rows.map(({ key, entry }) => (
           <ObjectRow
             key={key}

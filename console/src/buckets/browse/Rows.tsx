@@ -2,7 +2,7 @@
 
 import { Button, Group, Paper, Text } from "@mantine/core";
 import { IconDownload, IconTrash } from "@tabler/icons-react";
-import { type KeyboardEvent, type ReactNode, useState } from "react";
+import { type KeyboardEvent, type ReactNode, useRef, useState } from "react";
 import type { Row } from "../../s3/listing";
 import { formatCount } from "../../ui";
 import { openDelete } from "../DeleteDialog";
@@ -11,7 +11,7 @@ import { TransferButtons } from "../files/TransferButtons";
 import { openTransfer } from "../files/TransferDialog";
 import { bucketPath, directoryOf, type Place } from "../paths";
 import { useRights } from "../queries";
-import { ObjectTable } from "./ObjectTable";
+import { focusRow, ObjectTable } from "./ObjectTable";
 import { PrefixCrumbs } from "./PrefixCrumbs";
 
 interface Props {
@@ -46,12 +46,21 @@ export function Rows({ bucket, place, rows, children }: Props) {
   }
   const selected = rows.filter((row) => checked.has(row.key));
   const selection = selectionOf(selected);
+  const body = useRef<HTMLTableSectionElement>(null);
+  // The buttons disappear with the selection, so a dialog cannot return the focus to them.
+  const finish = (changed: Row[]) => () => {
+    clear();
+    focusRow(
+      body.current,
+      rows.findIndex((row) => changed.includes(row)),
+    );
+  };
   const onShortcut = (event: KeyboardEvent, focusedKey: string) => {
     const focused = rows.filter((row) => row.key === focusedKey);
     if (event.key === "F2" && rights.write && rights.delete)
-      openTransfer("Rename", bucket, selectionOf(focused), clear);
-    if (event.key === "Delete" && rights.delete)
-      openDelete(bucket, selected.length > 0 ? selection : selectionOf(focused), clear);
+      openTransfer("Rename", bucket, selectionOf(focused), finish(focused));
+    const deleted = selected.length > 0 ? selected : focused;
+    if (event.key === "Delete" && rights.delete) openDelete(bucket, selectionOf(deleted), finish(deleted));
   };
   return (
     <Paper withBorder>
@@ -67,14 +76,14 @@ export function Rows({ bucket, place, rows, children }: Props) {
             >
               Download
             </Button>
-            <TransferButtons bucket={bucket} selection={selection} onDone={clear} />
+            <TransferButtons bucket={bucket} selection={selection} onDone={finish(selected)} />
             {rights.delete ? (
               <Button
                 size="xs"
                 color="red"
                 variant="outline"
                 leftSection={<IconTrash size={14} />}
-                onClick={() => openDelete(bucket, selection, clear)}
+                onClick={() => openDelete(bucket, selection, finish(selected))}
               >
                 Delete {formatCount(selected.length)} selected
               </Button>
@@ -88,6 +97,7 @@ export function Rows({ bucket, place, rows, children }: Props) {
       </Group>
       {rows.length > 0 && (
         <ObjectTable
+          body={body}
           bucket={bucket}
           place={place}
           rows={rows}

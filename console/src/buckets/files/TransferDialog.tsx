@@ -8,6 +8,7 @@ import { Form } from "../../access/forms/Form";
 import type { Selection } from "../../s3/deletion";
 import {
   findMerges,
+  findNameClash,
   objectionTo,
   type Progress,
   REFUSALS_MAX,
@@ -80,7 +81,10 @@ function TransferDialog({ action, bucket, sources, onDone }: Props) {
     const { merging, replacing } = answer;
     if (name !== oldName && (name.includes("/") || /^\.{0,2}$/.test(name.trim())))
       throw new Error("A name must not be empty, “.” or “..”, or contain a slash.");
-    const existing = merging || replacing || objectionTo(transfer) ? [] : await findMerges(transfer);
+    const inspects = !merging && !replacing && !objectionTo(transfer);
+    const clash = inspects && (await findNameClash(transfer));
+    if (clash) throw new Error(clash);
+    const existing = inspects ? await findMerges(transfer) : [];
     setMerges(existing);
     if (existing.length > 0) return;
     const total = replacing ? { ...progress, conflicts: [], refusals: [...progress.refusals] } : nothingYet();
