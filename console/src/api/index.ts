@@ -2,4 +2,4 @@
 
 export { callAdmin, collectAdmin, type PlainMethod, saveAdmin, streamAdmin } from "./admin";
 export { ApiError, apiFetch, apiJson, csrfToken, isStale, NOTHING_EDITED, reportSessionEnd } from "./http";
-export { type Session, sees, useSees, useSession } from "./session";
+export { type Session, sees, seesDeletedBuckets, useSees, useSession } from "./session";

@@ -30,6 +30,12 @@ export function sees({ role, methods }: Session, method: keyof Session["methods"
   return role !== "user" && methods[method] === "all";
 }
 
+/** Whether it has the page “Deleted data”, which lists deleted buckets. */
+export function seesDeletedBuckets(session: Session): boolean {
+  const { methods, creates_buckets } = session;
+  return sees(session, "ListDeletedBuckets") || (methods.ListDeletedBuckets === "own" && creates_buckets);
+}
+
 export const SessionContext = createContext<Session | null>(null);
 
 /** The current session. Every page except the login page has one. */

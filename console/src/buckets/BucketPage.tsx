@@ -3,7 +3,7 @@
 import { Anchor, Button, Group, Tabs, Text, useMatches } from "@mantine/core";
 import { IconBucketOff, IconFiles, IconGitFork, IconRestore, IconSettings } from "@tabler/icons-react";
 import { Link, useNavigate, useParams, useSearchParams } from "react-router";
-import { useSession } from "../api";
+import { seesDeletedBuckets, useSession } from "../api";
 import { hasStatus } from "../s3/error";
 import { formatBytes, PageHeader } from "../ui";
 import { Browser } from "./browse/Browser";
@@ -30,6 +30,7 @@ export function BucketPage({ tab }: { tab: BucketTab }) {
   const moment = useMoment(bucket);
   const fork = useFork(bucket);
   const missing = hasStatus(useOrigin(bucket).error, 404);
+  const hasDeletedPage = seesDeletedBuckets(useSession());
   const title = (
     <>
       <Anchor component={Link} to="/buckets" inherit c="dimmed" fw={400}>
@@ -49,7 +50,9 @@ export function BucketPage({ tab }: { tab: BucketTab }) {
         <ViewPage key={bucket} name={bucket} moment={moment} />
       ) : missing ? (
         <Empty icon={<IconBucketOff />} title="This bucket does not exist">
-          A deleted bucket can be restored within its undo window, on the page “Deleted data”.
+          {hasDeletedPage
+            ? "A deleted bucket can be restored within its undo window, on the page “Deleted data”."
+            : "An administrator can restore a deleted bucket within its undo window."}
         </Empty>
       ) : (
         <BucketTabs key={bucket} bucket={bucket} tab={tab} />

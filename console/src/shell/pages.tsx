@@ -15,7 +15,7 @@ import {
 import { OwnKeysPage } from "../access/Keys";
 import { AccessRoutes } from "../access/routes";
 import { ActivityPage } from "../activity/ActivityPage";
-import { type Session, sees } from "../api";
+import { type Session, sees, seesDeletedBuckets } from "../api";
 import { BucketRoutes } from "../buckets/routes";
 import { DeletedPage } from "../buckets/undo/DeletedPage";
 import { DisksPage } from "../disks/DisksPage";
@@ -41,10 +41,10 @@ const ownKeys = { label: "My keys", to: "/keys", rest: "", Icon: IconKey, Page: 
 
 /** The pages that a session can use, its start page first. The server checks every request itself. */
 export function pagesFor(session: Session) {
-  const { role, methods, manages_keys, creates_buckets } = session;
+  const { role, methods, manages_keys } = session;
   const rights: Record<string, unknown> = {
     "/buckets": true,
-    "/deleted": sees(session, "ListDeletedBuckets") || (methods.ListDeletedBuckets === "own" && creates_buckets),
+    "/deleted": seesDeletedBuckets(session),
     "/activity": methods.Trace ?? methods.FollowLog ?? false,
     "/usage": methods.ReportUsage ?? false,
     "/replication": sees(session, "GetReplication"),

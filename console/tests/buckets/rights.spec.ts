@@ -51,6 +51,11 @@ test("a user who may not write, and reads only one prefix, reaches it, and is to
   await expect(dialog(page, "other/private.txt").getByRole("alert")).toContainText("needs s3:GetObject");
   await page.goto(`${store.url}/#/buckets/homes/settings`);
   await expect(panel(page, "Bucket policy").getByRole("alert")).toContainText("Access denied");
+  await page.getByRole("tab", { name: "Deleted data" }).click();
+  await expect(panel(page, "Deleted objects")).toContainText("owner or an administrator can restore deleted objects");
+  await expect(panel(page, "Earlier state")).toBeHidden();
+  await page.goto(`${store.url}/#/buckets/never-created`);
+  await expect(page.getByText("An administrator can restore a deleted bucket")).toBeVisible();
   expect(adminCalls).toBe(0);
 });
 

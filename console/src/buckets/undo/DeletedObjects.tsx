@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Anchor, Button, Center, Group, Loader, TextInput } from "@mantine/core";
-import { useDebouncedValue } from "@mantine/hooks";
+import { Anchor, Button, Center, Group, Loader, Text, TextInput } from "@mantine/core";
 import { IconSearch, IconTrash } from "@tabler/icons-react";
 import { Link, useNavigate, useSearchParams } from "react-router";
 import { ErrorAlert, formatBytes, formatCount, formatExactTime, formatShortTime, notifyError, Panel } from "../../ui";
@@ -40,9 +39,9 @@ export function DeletedObjects({ bucket }: { bucket: string }) {
   const navigate = useNavigate();
   const place = placeOf(useSearchParams()[0]);
   const pathTo = (change: Place) => tabPath(bucket, "deleted", { ...place, ...change });
-  const [prefix = ""] = useDebouncedValue(place.prefix, 300);
   const versioned = useVersioning(bucket).data === "Enabled";
-  const { rows, listsUndo, error, isLoading, isFetching, hasMore, loadMore } = useDeleted(bucket, prefix);
+  const { prefix, rows, versionsDenied, listsUndo, error, isLoading, isFetching, hasMore, loadMore } =
+    useDeleted(bucket);
   const marked = rows.filter(({ undo }) => !undo).map(({ key }) => key);
   const restore = useRestore(bucket);
 
@@ -94,6 +93,11 @@ export function DeletedObjects({ bucket }: { bucket: string }) {
         onChange={(event) => navigate(pathTo({ prefix: event.target.value }), { replace: true })}
       />
       <ErrorAlert error={error} />
+      {versionsDenied && !listsUndo && (
+        <Text size="sm" c="dimmed" mt="xs">
+          The bucket's owner or an administrator can restore deleted objects.
+        </Text>
+      )}
       {isLoading ? (
         <Center py="lg">
           <Loader size="sm" role="progressbar" aria-label="Loading" />

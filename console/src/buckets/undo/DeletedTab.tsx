@@ -8,6 +8,7 @@ import { Snapshots } from "../history/Snapshots";
 import { useFork, useMayHaveVersions } from "../queries";
 import { DeletedObjects } from "./DeletedObjects";
 import { UndoWindow } from "./UndoWindow";
+import { useDeleted } from "./useDeleted";
 
 /** Every way to get back what a bucket had. */
 export function DeletedTab({ bucket }: { bucket: string }) {
@@ -16,6 +17,8 @@ export function DeletedTab({ bucket }: { bucket: string }) {
   const seesWindow = useSees("ListBuckets");
   const versioned = useMayHaveVersions(bucket);
   const fork = useFork(bucket);
+  // Listing a view needs the same right as listing versions.
+  const { versionsDenied } = useDeleted(bucket);
   const hasViews = versioned && !fork;
   return (
     <Grid>
@@ -24,7 +27,7 @@ export function DeletedTab({ bucket }: { bucket: string }) {
       </Grid.Col>
       <Grid.Col span={{ base: 12, md: 5 }}>
         <Stack>
-          {(hasViews || role === "admin") && <EarlierState bucket={bucket} hasViews={hasViews} />}
+          {((hasViews && !versionsDenied) || role === "admin") && <EarlierState bucket={bucket} hasViews={hasViews} />}
           {hasViews && seesSnapshots && (
             <Stack data-setting="snapshots and views">
               <Snapshots bucket={bucket} />

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import { useDebouncedValue } from "@mantine/hooks";
 import { useInfiniteQuery } from "@tanstack/react-query";
+import { useSearchParams } from "react-router";
 import { callAdmin } from "../../api";
 import type { DeletedObject } from "../../api/admin_types";
+import { isDenied } from "../../s3/error";
 import { listDeleteMarkers } from "../../s3/listing";
 import type { Query } from "../../s3/target";
+import { placeOf } from "../paths";
 import { BUCKETS, useMayHaveVersions, useRights, useUsage, useVersioning } from "../queries";
 
 const PAGE_ROWS = 50;
@@ -24,8 +28,9 @@ async function listUndoPage(target: string, from: string | undefined, signal: Ab
   }
 }
 
-/** Delete markers and undo entries as one list. A key may have the right to only one of them. */
-export function useDeleted(bucket: string, prefix: string) {
+/** Delete markers and undo entries of the page's prefix as one list. A key may have the right to only one of them. */
+export function useDeleted(bucket: string) {
+  const [prefix = ""] = useDebouncedValue(placeOf(useSearchParams()[0]).prefix, 300);
   const usage = useUsage(bucket);
   const rights = useRights(bucket);
   const versioning = useVersioning(bucket);
@@ -55,7 +60,9 @@ export function useDeleted(bucket: string, prefix: string) {
   );
   const unfinished = [markers, kept].filter((query) => query.hasNextPage);
   return {
+    prefix,
     rows,
+    versionsDenied: isDenied(markers.error),
     listsUndo: kept.isEnabled,
     error: markers.error ?? kept.error ?? usage.error,
     isLoading: [usage, rights, versioning, markers, kept].some((query) => query.isLoading),
