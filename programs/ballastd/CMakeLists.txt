@@ -8,7 +8,7 @@ ballast_library(ballastd_logic
     membership/cloned_files.cc membership/recovery_plan.cc
     minio/hosts.cc minio/variables.cc
     process/pending_mounts.cc process/restart.cc process/systemd.cc
-  DEPS catalog_logic chunkserver_store common_mirror)
+  DEPS common_raft catalog_logic chunkserver_store common_mirror)
 target_link_libraries(ballastd_logic PRIVATE ${SYSTEMD_LIBRARY})
 
 if(BALLAST_GRPC)
