@@ -284,7 +284,10 @@ Json WithFieldsOf(const Json& form, const Json& entry) {
 // The order of a list has no meaning. Requires: both have the same form.
 bool IsSameValue(const Json& one, const Json& other) {
   if (one.is_array()) return std::ranges::is_permutation(one, other, IsSameValue);
-  return one.is_object() ? std::ranges::equal(one, other, IsSameValue) : one == other;
+  // Not std::ranges::equal, which subtracts the iterators. Those of an object throw then.
+  return one.is_object() ? one.size() == other.size() &&
+                               std::equal(one.begin(), one.end(), other.begin(), IsSameValue)
+                         : one == other;
 }
 
 }  // namespace

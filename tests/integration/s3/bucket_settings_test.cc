@@ -595,9 +595,10 @@ void AddServices(TestStore& store, TestStore& copy) {
 
 TEST(ExportTest, AnEmptyStoreGetsTheSameServices) {
   const TestStoreOptions of_copy{.root_key_id = "of-copies", .root_secret = "the-secret"};
-  TestStore first;
+  const TestStoreOptions of_store{.root_key_id = "of-stores", .root_secret = "the-root-secret"};
+  TestStore first(of_store);
   TestStore first_copy(of_copy);
-  TestStore second;
+  TestStore second(of_store);
   TestStore second_copy(of_copy);
   const auto exported = [](TestStore& store) {
     const auto buckets = apply::MakeLocalBuckets(store.client(), "");
