@@ -128,6 +128,7 @@ class ExportTest(StoreCase):
 
         self.start_store("new")
         secrets = dict.fromkeys(re.findall(r"_env: (\w+)", exported), destination.url)
+        del secrets["SECRET_ROOT"]  # the new store has this key already
         refusal = self.apply(exported, status=1)
         self.assertEqual([name for name in secrets if name not in refusal], [])
         self.apply(exported, **secrets)
