@@ -158,9 +158,10 @@ class IntegrationPlan {
       const auto entry_of = [](const api::Webhook& one) {
         return s3::EntryOfEventTarget(one.name());
       };
-      if (!std::ranges::contains(targets_->webhooks(), entry, entry_of))
+      if (!std::ranges::contains(targets_->webhooks(), entry, entry_of)) {
         problems_.Add(rules.line,
                       absl::StrCat("events: neither the file nor the store has ", entry));
+      }
     }
     return absl::OkStatus();
   }

@@ -378,9 +378,10 @@ absl::Status AmqpConnection::Failure(CURLcode code) const {
 absl::Status AmqpConnection::Open(const Deadline& deadline) {
   const std::optional<CURLcode> code = request_.Perform([&deadline] { return deadline.passed(); });
   if (!code.has_value() && !deadline.passed()) return absl::InternalError("libcurl failed");
-  if (!code.has_value())
+  if (!code.has_value()) {
     return absl::UnavailableError(
         absl::StrCat("cannot connect to ", address_, "; check url (timeout)"));
+  }
   if (code != CURLE_OK) return Failure(*code);
   curl_easy_getinfo(request_.handle(), CURLINFO_ACTIVESOCKET, &socket_);
   DiscardUnsentAtClose(socket_, /*discard=*/true);
