@@ -115,10 +115,12 @@ class DatabaseTest(DiskCase):
     def test_damage_that_a_start_does_not_verify_fails_only_its_key(self):
         disk = self.load_one_disk()
         self.stop()
-        table = self.named_tables(disk)[-1]
-        content = table.read_bytes()
-        name = next(name for name, value in self.values.items() if value[:32] in content)
-        garble(table, content.index(self.values.pop(name)[:32]))
+        # The newest table may have only the store's own records.
+        tables = ((table, table.read_bytes()) for table in reversed(self.named_tables(disk)))
+        table, name, offset = next((table, name, content.index(value[:32])) for table, content in tables
+                                   for name, value in self.values.items() if value[:32] in content)
+        garble(table, offset)
+        del self.values[name]
         self.run_on(disk, *SMALL_CACHE)
         self.assertIn("damaged block", self.call("ballast", "get", f"files/many/{name}", "out", status=1))
         self.client.delete_object(Bucket="files", Key=f"many/{name}")
