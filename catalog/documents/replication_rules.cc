@@ -28,6 +28,9 @@ namespace {
 using nlohmann::json;
 using Selection = ReplicationTarget::Selection;
 
+// An older endpoint would send the buckets that a rule excludes.
+constexpr FeatureLevel kExclusionsLevel = 14;
+
 constexpr char kRefilteredField[] = "refiltered_unix_ms";  // optional
 
 // The fields of each record, for both directions.
@@ -243,7 +246,9 @@ std::string EncodeStoreRules(const std::vector<StoreRule>& rules) {
   for (size_t i = 0; i < rules.size(); ++i) {
     if (!rules[i].remote_prefix.empty())
       stored["rules"][i]["remote_prefix"] = rules[i].remote_prefix;
-    if (!rules[i].excluded.empty()) stored["rules"][i]["excluded"] = rules[i].excluded;
+    if (rules[i].excluded.empty()) continue;
+    stored["rules"][i]["excluded"] = rules[i].excluded;
+    client::RequireLevel(stored, kExclusionsLevel);
   }
   return client::RecordText(stored);
 }

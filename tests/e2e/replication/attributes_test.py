@@ -141,6 +141,8 @@ class AttributesTest(WholeStoreCase):
             source.create_bucket(name, versioned=False)
             source.s3.put_object(Bucket=name, Key="k", Body=b"x")
         source.add_destination("offsite", copy.url, copy.keys)
+        source.run("replicate", "add", "--all", "offsite", "--exclude", "privat", status=1)
+        self.assertEqual(copy.s3.list_buckets()["Buckets"], [])
         source.run("replicate", "add", "--all", "offsite", "--exclude", "private")
         source.wait()
         self.assertEqual([one["Name"] for one in copy.s3.list_buckets()["Buckets"]], ["shared"])

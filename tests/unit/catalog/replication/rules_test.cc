@@ -11,6 +11,7 @@
 #include "catalog/documents/replication_rules.h"
 #include "catalog/protocol/s3_error.h"
 #include "catalog/protocol/xml.h"
+#include "catalog/records/envelope.h"
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
 #include "tests/support/hex_example.h"
@@ -57,6 +58,15 @@ TEST(ReplicationRulesTest, ReadsTheDocumentedRecord) {
   const std::vector<StoreRule> rules = ParseStoreRules(example("all-buckets")).value();
   EXPECT_EQ(rules.at(0).destination, "offsite");
   EXPECT_EQ(ParseStoreRules(EncodeStoreRules(rules)).value(), rules);
+}
+
+TEST(ReplicationRulesTest, AnEndpointThatIgnoresExclusionsCannotReadThem) {
+  const auto level = [](const StoreRule& rule) {
+    const client::RecordKind& kind = *client::KindOfRecord(".ballast/s3/replicate_all");
+    return client::PlanRecord(kind, EncodeStoreRules({rule}), {}).level;
+  };
+  EXPECT_LE(level({.destination = "offsite"}), 13u);
+  EXPECT_EQ(level({.destination = "offsite", .excluded = {"private"}}), 14u);
 }
 
 TEST(ReplicationRulesTest, ADamagedRecordIsAnErrorAndAnEmptyOneHasNoTargets) {
