@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3/local_operations.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -71,7 +72,8 @@ absl::StatusOr<std::string> LocalOperations::Run(const iam::Principal& principal
   }
   std::vector<HeaderField> headers(request.headers.begin(), request.headers.end());
   const std::string minimum = bucket.transition_minimum;
-  if (request.method == "PUT" && subresource == "lifecycle" && !minimum.empty()) {
+  if (request.method == "PUT" && subresource == "lifecycle" && !minimum.empty() &&
+      !std::ranges::contains(headers, param::kTransitionMinimum.name, &HeaderField::name)) {
     headers.push_back({param::kTransitionMinimum.name, minimum});
     request.headers = headers;
   }

@@ -23,7 +23,7 @@ class LocalOperations {
         key_ring_(client, KeyFilesOf(options_)) {}
 
   // `request` has the method, the headers and the connection. Returns the response's body, or an S3 error.
-  // New lifecycle rules keep the bucket's minimum size for transitions, which no document can express.
+  // New lifecycle rules keep the bucket's minimum size for transitions, unless a header gives one.
   absl::StatusOr<std::string> Run(const iam::Principal& principal, const Caller& caller,
                                   Request request, const std::string& bucket_name,
                                   const std::string& subresource, const std::string& body);

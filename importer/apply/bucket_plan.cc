@@ -68,7 +68,8 @@ class BucketPlanner {
       : wanted_(wanted), api_(api), admin_(admin), problems_(problems) {}
 
   absl::StatusOr<BucketPlan> Plan() {
-    const absl::StatusOr<std::string> versioning = api_.Send("GET", wanted_.name, "versioning", "");
+    const absl::StatusOr<std::string> versioning =
+        api_.Send("GET", wanted_.name, "versioning", "", "");
     exists_ = !absl::IsNotFound(versioning.status());
     if (exists_) {
       RETURN_IF_ERROR(versioning.status());
@@ -118,11 +119,23 @@ class BucketPlanner {
     return api_.Read(inherits ? wanted_.fork->value.parent() : wanted_.name, subresource);
   }
 
+  // Requires: the setting exists, or no mode is wanted.
+  absl::StatusOr<bool> ChangesMode(const char* subresource) {
+    const std::string wanted = wanted_.ModeOf(subresource);
+    if (wanted.empty()) return false;
+    ASSIGN_OR_RETURN(const std::string stored, api_.ReadMode(wanted_.name, subresource));
+    const auto is_default = [](const std::string& mode) {
+      return mode != kAnonymousScope && mode != kVaryingMinimum;
+    };
+    return is_default(stored) != is_default(wanted);
+  }
+
   void AddRequest(const char* setting, int line, const char* method, const char* subresource,
                   const std::string& body) {
+    const std::string mode = body.empty() ? "" : wanted_.ModeOf(subresource);
     plan_.steps.push_back(
-        {setting, line, [&api = api_, name = wanted_.name, method, subresource, body] {
-           return api.Send(method, name, subresource, body).status();
+        {setting, line, [&api = api_, name = wanted_.name, method, subresource, body, mode] {
+           return api.Send(method, name, subresource, body, mode).status();
          }});
   }
 
@@ -149,7 +162,10 @@ class BucketPlanner {
     const bool is_same = absl::string_view(subresource) == "policy"
                              ? s3::setting::IsEquivalent(stored, document->value)
                              : meaning(stored) == meaning(document->value);
-    if (is_same || s3::setting::IsSameDocument(stored, document->value)) return false;
+    if (is_same || s3::setting::IsSameDocument(stored, document->value)) {
+      ASSIGN_OR_RETURN(const bool changes_mode, ChangesMode(subresource));
+      if (!changes_mode) return false;
+    }
     AddWrite(setting, subresource, *document);
     return true;
   }
@@ -256,13 +272,20 @@ class BucketPlanner {
     if (!problems_.Check(wanted_.policy->line, setting, s3::SetPolicy(goal, wanted_.policy->value)))
       return absl::OkStatus();
     ASSIGN_OR_RETURN(present.policy, Read("policy"));
+    goal.policy_for_anonymous = wanted_.policy_scope == kAnonymousScope;
+    if (!present.policy.empty()) {
+      ASSIGN_OR_RETURN(const bool changes_scope, ChangesMode("policy"));
+      present.policy_for_anonymous = goal.policy_for_anonymous != changes_scope;
+    }
     const std::vector<s3::setting::Step> steps = s3::setting::PlanSteps(present, goal);
     if (steps.empty() || steps.back().phase != Phase::kOpen) return absl::OkStatus();
-    const std::string& stored = present.policy;
-    const std::string& interim = steps.size() == 1 ? stored : steps.front().result.policy;
-    if (!s3::SetPolicy(goal, interim).ok()) return absl::OkStatus();
-    plan_.steps.back().close = [&api = api_, name = wanted_.name, stored, interim] {
-      return interim == stored ? absl::OkStatus() : api.Write(name, "policy", interim);
+    const bool stays = steps.size() == 1;
+    const s3::Bucket& interim = stays ? present : steps.front().result;
+    if (!s3::SetPolicy(goal, interim.policy).ok()) return absl::OkStatus();
+    const bool is_limited = interim.policy_for_anonymous && !interim.policy.empty();
+    plan_.steps.back().close = [&api = api_, name = wanted_.name, stays, text = interim.policy,
+                                scope = is_limited ? kAnonymousScope : ""] {
+      return stays ? absl::OkStatus() : api.Write(name, "policy", text, scope);
     };
     return absl::OkStatus();
   }
@@ -369,7 +392,8 @@ std::string SettingText(const admin::Message& value) { return value.SerializeAsS
 s3::FieldDigests DigestBucket(const WantedBucket& bucket) {
   s3::FieldDigests digests;
   ForEachSetting(bucket, [&](const std::string& field, const auto& setting) {
-    if (setting.has_value()) digests[field] = s3::DigestOfValue(SettingText(setting->value));
+    if (setting.has_value())
+      digests[field] = s3::DigestOfValue(SettingText(setting->value) + bucket.ModeOf(field));
   });
   return digests;
 }

@@ -34,6 +34,7 @@
 #include "common/types/cluster/class_map.h"
 #include "importer/apply/bucket_documents.h"
 #include "importer/apply/sections.h"
+#include "importer/apply/store.h"
 
 namespace ballast::apply {
 namespace {
@@ -500,6 +501,14 @@ void ReadControls(const Fields& fields, WantedBucket& bucket) {
   block->value = s3::ToText(document);
 }
 
+std::string ReadMode(const Fields& fields, absl::string_view name, Fields::Names choices,
+                     const Setting& setting, absl::string_view refusal) {
+  const std::optional<std::string> mode = fields.Keyword(name, choices);
+  if (mode.has_value() && (!setting.has_value() || setting->value.empty()))
+    fields.Refuse(name, refusal);
+  return mode.value_or("");
+}
+
 void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   ReadVersioningAndLock(fields, bucket);
   ReadFork(fields, bucket);
@@ -513,6 +522,11 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   bucket.cors = ReadRules(fields, "cors", "CORSConfiguration", AddCorsRule, s3::CheckCors);
   bucket.lifecycle = ReadRules(fields, "lifecycle", "LifecycleConfiguration", AddLifecycleRule,
                                [](pugi::xml_node rules) { return s3::CheckLifecycle(rules); });
+  bucket.transition_minimum =
+      ReadMode(fields, "transition_minimum", {"all_storage_classes_128k", kVaryingMinimum},
+               bucket.lifecycle, "needs rules in 'lifecycle'");
+  bucket.policy_scope =
+      ReadMode(fields, "policy_scope", {"all", kAnonymousScope}, bucket.policy, "needs a policy");
   if (const auto owner = fields.Text("owner")) bucket.owner = {*owner, fields.LineOf("owner")};
   if (const auto limits = ReadLimits(fields)) bucket.limits = {*limits, fields.LineOf("limits")};
   if (auto word = fields.Keyword("compression", {"true", "false", "default"})) {

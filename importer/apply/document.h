@@ -43,6 +43,9 @@ struct WantedBucket {
   Setting cors;
   Setting lifecycle;
   Setting policy;
+  // The modes of BucketApi. Each is empty unless its setting has a document.
+  std::string transition_minimum;
+  std::string policy_scope;
   bool closes_acl = false;  // the bucket's ACL must grant nothing to everybody
   std::optional<AtLine<uint64_t>> quota_bytes;
   Setting owner;
@@ -55,6 +58,9 @@ struct WantedBucket {
 
   // The document of a setting that has one field, such as "cors".
   Setting& DocumentOf(absl::string_view field);
+  std::string ModeOf(absl::string_view field) const {
+    return field == "policy" ? policy_scope : field == "lifecycle" ? transition_minimum : "";
+  }
 };
 
 struct Section;

@@ -212,9 +212,16 @@ class Exporter {
       if (absl::string_view(field) == "retention" && !bucket.object_lock()) continue;
       ASSIGN_OR_RETURN(const std::string document, api_.Read(name, subresource));
       entry[field] = nlohmann::json(DescribeDocument(field, document));  // sorts the fields
+      if (absl::string_view(field) != "lifecycle" || document.empty()) continue;
+      ASSIGN_OR_RETURN(const std::string minimum, api_.ReadMode(name, subresource));
+      if (minimum == kVaryingMinimum) entry["transition_minimum"] = minimum;
     }
     ASSIGN_OR_RETURN(const std::string policy, api_.Read(name, "policy"));
     entry["policy"] = PolicyJson(policy);
+    if (!policy.empty()) {
+      ASSIGN_OR_RETURN(const std::string scope, api_.ReadMode(name, "policy"));
+      if (scope == kAnonymousScope) entry["policy_scope"] = scope;
+    }
     file_["buckets"].push_back(std::move(entry));
     return absl::OkStatus();
   }

@@ -421,18 +421,28 @@ class Applier {
 class LocalBuckets final : public BucketApi {
  public:
   LocalBuckets(client::Client& client, const s3::EndpointOptions& options)
-      : operations_(client, options) {
+      : operations_(client, options), buckets_(client) {
     principal_.account = s3::iam::kStoreAccount;
   }
 
   absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
-                                   const std::string& subresource,
-                                   const std::string& body) override {
+                                   const std::string& subresource, const std::string& body,
+                                   const std::string& mode) override {
     s3::Request request;
     request.method = method;
-    const s3::HeaderField scope[] = {{s3::param::kPolicyScope.name, "all"}};
-    if (method == "PUT" && subresource == "policy") request.headers = scope;
+    const bool is_policy = subresource == "policy";
+    const s3::HeaderField header[] = {
+        {(is_policy ? s3::param::kPolicyScope : s3::param::kTransitionMinimum).name,
+         mode.empty() ? absl::string_view("all") : mode}};
+    if (method == "PUT" && (is_policy || !mode.empty())) request.headers = header;
     return operations_.Run(principal_, s3::Caller(), request, bucket, subresource, body);
+  }
+
+  absl::StatusOr<std::string> ReadMode(const std::string& bucket,
+                                       const std::string& subresource) override {
+    ASSIGN_OR_RETURN(const s3::Bucket stored, buckets_.FindCurrent(bucket));
+    if (subresource != "policy") return stored.transition_minimum;
+    return stored.policy_for_anonymous ? kAnonymousScope : "";
   }
 
   absl::Status CheckEncryption() override {
@@ -444,6 +454,7 @@ class LocalBuckets final : public BucketApi {
 
  private:
   s3::LocalOperations operations_;
+  s3::Buckets buckets_;
   s3::iam::Principal principal_;
 };
 

@@ -18,26 +18,34 @@ namespace ballast::apply {
 using AdminCall = std::function<absl::Status(const google::protobuf::Message& request,
                                              google::protobuf::Message& response)>;
 
+// The modes other than the default.
+inline constexpr char kAnonymousScope[] = "anonymous";
+inline constexpr char kVaryingMinimum[] = "varies_by_storage_class";
+
 class BucketApi {
  public:
   virtual ~BucketApi() = default;
 
-  // Sends a policy with the scope "all", so that it binds signed requests even in a bucket from MinIO.
   // Returns the response's body. An empty `subresource` is the bucket itself.
+  // A `mode` goes with the PUT of a policy, as its scope, or of lifecycle rules, as their minimum size for
+  // transitions. Without one, a policy binds signed requests too, and the minimum size stays.
   //   NOT_FOUND  there is no such bucket or setting
   virtual absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
-                                           const std::string& subresource,
-                                           const std::string& body) = 0;
+                                           const std::string& subresource, const std::string& body,
+                                           const std::string& mode) = 0;
+  // The mode of an existing policy or lifecycle. It may be empty if it is the default.
+  virtual absl::StatusOr<std::string> ReadMode(const std::string& bucket,
+                                               const std::string& subresource) = 0;
 
   // The document of a setting; empty if there is none, or no such bucket.
   absl::StatusOr<std::string> Read(const std::string& bucket, const std::string& subresource) {
-    absl::StatusOr<std::string> text = Send("GET", bucket, subresource, "");
+    absl::StatusOr<std::string> text = Send("GET", bucket, subresource, "", "");
     return absl::IsNotFound(text.status()) ? "" : text;
   }
   // An empty document removes the setting.
   absl::Status Write(const std::string& bucket, const std::string& subresource,
-                     const std::string& document) {
-    return Send(document.empty() ? "DELETE" : "PUT", bucket, subresource, document).status();
+                     const std::string& document, const std::string& mode = "") {
+    return Send(document.empty() ? "DELETE" : "PUT", bucket, subresource, document, mode).status();
   }
 
   // Finds out, as far as that changes nothing, whether default encryption can be enabled.

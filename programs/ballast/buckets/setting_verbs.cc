@@ -50,7 +50,7 @@ class BucketClient {
   // Empty if the bucket has no such document. NOT_FOUND if there is no such bucket.
   absl::StatusOr<std::string> Read(const std::string& subresource) {
     if (endpoint_ != nullptr) {
-      absl::StatusOr<std::string> document = endpoint_->Send("GET", name_, subresource, "");
+      absl::StatusOr<std::string> document = endpoint_->Send("GET", name_, subresource, "", "");
       // A 404 without a code is a proxy's.
       const std::string code = s3::importer::ErrorCodeOf(document.status());
       if (absl::IsNotFound(document.status()) && !code.empty() && code != s3::kNoSuchBucket.name) {
@@ -87,7 +87,8 @@ class BucketClient {
   }
 
   absl::Status Remove(bool force) {
-    if (endpoint_ != nullptr && !force) return endpoint_->Send("DELETE", name_, "", "").status();
+    if (endpoint_ != nullptr && !force)
+      return endpoint_->Send("DELETE", name_, "", "", "").status();
     api::RemoveBucketRequest request;
     request.set_bucket(name_);
     request.set_force(force);

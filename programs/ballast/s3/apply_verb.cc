@@ -62,10 +62,10 @@ class KeylessBuckets final : public BucketApi {
       : command_(command), local_(MakeLocalBuckets(*command.client, "")) {}
 
   absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
-                                   const std::string& subresource,
-                                   const std::string& body) override {
+                                   const std::string& subresource, const std::string& body,
+                                   const std::string& mode) override {
     if (method != "PUT" || subresource != "encryption") {
-      return local_->Send(method, bucket, subresource, body);
+      return local_->Send(method, bucket, subresource, body, mode);
     }
     api::SetBucketSettingRequest request;
     request.set_bucket(bucket);
@@ -73,6 +73,10 @@ class KeylessBuckets final : public BucketApi {
     request.set_document(body);
     RETURN_IF_ERROR(command_.Call<api::BucketSetting>(request).status());
     return "";
+  }
+  absl::StatusOr<std::string> ReadMode(const std::string& bucket,
+                                       const std::string& subresource) override {
+    return local_->ReadMode(bucket, subresource);
   }
 
  private:
@@ -158,35 +162,44 @@ class EndpointBuckets final : public BucketApi {
       : store_(*command.endpoint, kEndpointRetries, command.cancel), keeps_scope_(keeps_scope) {}
 
   absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
-                                   const std::string& subresource,
-                                   const std::string& body) override {
+                                   const std::string& subresource, const std::string& body,
+                                   const std::string& mode) override {
     s3::importer::StoreRequest request;
     request.method = method;
     request.bucket = bucket;
     if (!subresource.empty()) request.query = {{subresource, ""}};
     request.document = body;
-    if (method == "PUT" && subresource == "policy") RETURN_IF_ERROR(AddScope(request));
-    if (method == "PUT" && subresource == "lifecycle") RETURN_IF_ERROR(KeepMinimum(request));
+    if (!mode.empty()) {
+      request.headers[ModeHeader(subresource)] = mode;
+    } else if (method == "PUT" && subresource == "policy") {
+      RETURN_IF_ERROR(AddScope(request));
+    } else if (method == "PUT" && subresource == "lifecycle") {
+      RETURN_IF_ERROR(KeepMinimum(request));
+    }
     ASSIGN_OR_RETURN(s3::importer::StoreReply reply, store_.CallWithRetries(request));
     return std::move(reply.body);
   }
 
- private:
-  // A header of the setting that `request` replaces.
-  absl::StatusOr<std::string> StoredHeader(s3::importer::StoreRequest request,
-                                           const std::string& name) {
-    request.method = "GET";
-    request.document.clear();
+  absl::StatusOr<std::string> ReadMode(const std::string& bucket,
+                                       const std::string& subresource) override {
+    s3::importer::StoreRequest request;
+    request.bucket = bucket;
+    request.query = {{subresource, ""}};
     ASSIGN_OR_RETURN(const s3::importer::StoreReply reply, store_.CallWithRetries(request));
-    return s3::importer::HeaderOf(reply.headers, name);
+    return s3::importer::HeaderOf(reply.headers, ModeHeader(subresource));
+  }
+
+ private:
+  static std::string ModeHeader(absl::string_view subresource) {
+    return std::string(
+        (subresource == "policy" ? s3::param::kPolicyScope : s3::param::kTransitionMinimum).name);
   }
 
   absl::Status AddScope(s3::importer::StoreRequest& request) {
-    const std::string name(s3::param::kPolicyScope.name);
     absl::StatusOr<std::string> kept = absl::NotFoundError("no scope to keep");
-    if (keeps_scope_) kept = StoredHeader(request, name);
+    if (keeps_scope_) kept = ReadMode(request.bucket, "policy");
     if (absl::IsNotFound(kept.status())) {
-      request.headers[name] = "all";
+      request.headers[ModeHeader("policy")] = "all";
       return absl::OkStatus();
     }
     if (absl::IsPermissionDenied(kept.status())) {
@@ -195,7 +208,7 @@ class EndpointBuckets final : public BucketApi {
           "checking that needs s3:GetBucketPolicy");
       return absl::OkStatus();
     }
-    if (kept.ok() && *kept == "anonymous") {
+    if (kept.ok() && *kept == kAnonymousScope) {
       client::Note(
           "as in MinIO, this policy applies to anonymous requests only; 'ballast policy set' "
           "applies one to all");
@@ -204,12 +217,11 @@ class EndpointBuckets final : public BucketApi {
   }
 
   absl::Status KeepMinimum(s3::importer::StoreRequest& request) {
-    const std::string name(s3::param::kTransitionMinimum.name);
-    const absl::StatusOr<std::string> kept = StoredHeader(request, name);
+    const absl::StatusOr<std::string> kept = ReadMode(request.bucket, "lifecycle");
     if (absl::IsNotFound(kept.status()) || absl::IsPermissionDenied(kept.status())) {
       return absl::OkStatus();
     }
-    if (kept.ok() && !kept->empty()) request.headers[name] = *kept;
+    if (kept.ok() && !kept->empty()) request.headers[ModeHeader("lifecycle")] = *kept;
     return kept.status();
   }
 

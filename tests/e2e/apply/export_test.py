@@ -135,6 +135,24 @@ class ExportTest(StoreCase):
         self.assertEqual(self.ballast("export"), exported)
         self.assertEqual(self.query("webhook", "list")["webhooks"][0]["buckets"], ["site"])
 
+    def test_the_scope_of_a_policy_and_the_minimum_of_transitions_are_exported(self):
+        self.start_store("disk")
+        at_endpoint = {"BALLAST_CLUSTER": "", **{f"AWS_{name}": value for name, value in self.exported.items()}}
+        bucket = "buckets: [{name: old, anonymous: read, lifecycle: [{id: a, expire_days: 9}], %s}]"
+        others = {"policy_scope": "anonymous", "transition_minimum": "varies_by_storage_class"}
+        defaults = {"policy_scope": "all", "transition_minimum": "all_storage_classes_128K"}
+        for flags, variables in ([], {}), (["--endpoint", self.url], at_endpoint):
+            for modes, exported in (others, others), (defaults, {}):
+                text = bucket % json.dumps(modes)[1:-1]
+                self.assertIn("lifecycle, anonymous", self.apply(text, *flags, "--check", status=3, **variables))
+                self.apply(text, *flags, **variables)
+                self.apply(text, *flags, "--check", **variables)
+                stored, = json.loads(self.call("ballast", *flags, "export", "--json", **variables))["buckets"]
+                self.assertEqual({name: stored[name] for name in others if name in stored}, exported)
+                scope = self.s3().get_bucket_policy(Bucket="old")["ResponseMetadata"]["HTTPHeaders"]
+                self.assertEqual(scope.get("x-amz-ballast-policy-scope"), exported.get("policy_scope"))
+        self.assertIn("needs a policy", self.apply("buckets: [{name: old, policy_scope: all}]", status=1))
+
     def test_a_restart_keeps_a_protection_that_was_raised_by_hand(self):
         (self.scratch / "store.yaml").write_text("protection: {survive: 0}\nsettings: {scrub_days: 3}")
         command = (BALLASTD, "one", "two", "--provision", "store.yaml")

@@ -462,11 +462,16 @@ TEST_F(ImportSettingsTest, APublicPolicyWaitsForTheBlockThatRestrictsIt) {
 class ApplySettingsTest : public ::testing::Test, public apply::BucketApi {
  protected:
   absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,
-                                   const std::string& subresource,
-                                   const std::string& body) override {
-    absl::StatusOr<std::string> response = local_->Send(method, bucket, subresource, body);
+                                   const std::string& subresource, const std::string& body,
+                                   const std::string& mode) override {
+    absl::StatusOr<std::string> response = local_->Send(method, bucket, subresource, body, mode);
     EXPECT_FALSE(outsider_.Get(secret_).ok()) << "after " << method << " " << subresource;
     return response;
+  }
+
+  absl::StatusOr<std::string> ReadMode(const std::string& bucket,
+                                       const std::string& subresource) override {
+    return local_->ReadMode(bucket, subresource);
   }
 
   absl::StatusOr<apply::Report> Apply(const std::string& text) {
