@@ -58,14 +58,14 @@ async function exists(bucket: string, key: string): Promise<boolean> {
   return row !== undefined;
 }
 
-/**
- * S3 allows an object and a directory of one name, but a file system does not, so their zip file cannot be extracted.
- * The check takes a request, and is therefore only made for a single item, whose name the user can change.
- */
+/** S3 allows an object and a directory of one name, but a file system does not, so their zip file cannot be extracted. */
 export async function findNameClash({ toBucket, steps }: Transfer): Promise<string | undefined> {
-  const to = steps.length === 1 ? steps[0]?.to : undefined;
-  if (!to || !(await exists(toBucket, isDirectory(to) ? to.slice(0, -1) : `${to}/`))) return undefined;
-  return `The destination has ${isDirectory(to) ? "an object" : "a directory"} of this name. Choose another name.`;
+  const slots = new Slots(REQUESTS_MAX);
+  const clashes = ({ to }: Step) => slots.run(() => exists(toBucket, isDirectory(to) ? to.slice(0, -1) : `${to}/`));
+  const to = steps[(await Promise.all(steps.map(clashes))).indexOf(true)]?.to;
+  if (to === undefined) return undefined;
+  const kind = isDirectory(to) ? "an object" : "a directory";
+  return `The destination has ${kind} of this name: ${to.replace(/\/$/, "")}`;
 }
 
 /** The destinations that are existing directories. */

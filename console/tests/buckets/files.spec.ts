@@ -88,7 +88,7 @@ test("files are renamed, moved, found and downloaded by keyboard alone", async (
 });
 
 test("a name is not shared with a directory, and is found in any letter case", async ({ page, open, api }) => {
-  await fillBucket(api, "cases", ["dir/a", "file", "Straße", "οδοσήμανση"]);
+  await fillBucket(api, "cases", ["dir/a", "dir/file/b", "file", "Straße", "οδοσήμανση"]);
   await open("/buckets/cases");
   for (const [from, to, kind] of [
     ["file", "dir", "a directory"],
@@ -101,6 +101,14 @@ test("a name is not shared with a directory, and is found in any letter case", a
     await button(dialog(page, "Rename"), "Cancel").click();
     await expect(page.getByRole("dialog")).toBeHidden();
   }
+  for (const name of ["Straße", "file"]) await page.getByLabel(`Select ${name}`).check();
+  await button(page, "Move").click();
+  await page.getByLabel("To directory").fill("dir");
+  await press(page, "Enter");
+  await expect(dialog(page, "Move").getByRole("alert")).toContainText("has a directory of this name: dir/file");
+  await button(dialog(page, "Move"), "Cancel").click();
+  await expect(page.getByRole("dialog")).toBeHidden();
+  await page.getByLabel("Select Straße").uncheck();
   await row(page, "file").press("Delete");
   await button(dialog(page, "Delete objects"), "Delete").press("Enter");
   await expect(row(page, "οδοσήμανση")).toBeFocused();

@@ -41,6 +41,11 @@ test("a user who may not write, and reads only one prefix, reaches it, and is to
   await expect(page.getByRole("tab", { name: "Placement" })).toBeHidden();
   await expect(button(page, "Delete")).toBeVisible();
   await expect(page.getByRole("button", { name: /^(Upload|Rename|New directory)/ })).toHaveCount(0);
+  await button(page, "Copy").click();
+  await expect(page.getByLabel("To bucket")).toBeFocused();
+  await expect(page.getByLabel("To bucket")).toHaveValue("");
+  await button(dialog(page, "Copy"), "Cancel").click();
+  await expect(dialog(page, "Copy")).toBeHidden();
   await button(page, "Delete").click();
   await button(dialog(page, "Delete objects"), "Delete").click();
   await expect(dialog(page, "Delete objects").getByRole("alert")).toContainText("rita/notes.txt: Access denied");

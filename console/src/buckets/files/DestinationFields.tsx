@@ -45,6 +45,7 @@ export function DestinationFields({ value, onChange }: { value: Destination; onC
         label="To bucket"
         required
         list={listId}
+        data-autofocus={bucket === "" || undefined}
         autoCapitalize="none"
         value={bucket}
         onChange={({ target }) => onChange({ bucket: target.value.trim(), directory })}

@@ -18,7 +18,7 @@ import {
 } from "../../s3/transfer";
 import { ErrorAlert, formatCount, useClosed, useUnsaved } from "../../ui";
 import { directoryOf, nameOf, typedDirectory } from "../paths";
-import { useChange, useVersioning } from "../queries";
+import { useChange, useRights, useVersioning } from "../queries";
 import { Refusals, Targets } from "../SelectionParts";
 import { useUndoNotice } from "../undo/window";
 import { DestinationFields } from "./DestinationFields";
@@ -57,7 +57,8 @@ function TransferDialog({ action, bucket, sources, onDone }: Props) {
   const parent = directoryOf(first.slice(0, -1));
   const oldName = nameOf(first).replace(/\/$/, "");
   const [name, setName] = useState(oldName);
-  const [destination, setDestination] = useState({ bucket, directory: parent });
+  const { write } = useRights(bucket);
+  const [destination, setDestination] = useState(write ? { bucket, directory: parent } : { bucket: "", directory: "" });
   const [merges, setMerges] = useState<string[]>([]);
   const [progress, setProgress] = useState(nothingYet);
   const [running, setRunning] = useState(false);
