@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/env/memory_budget.h"
 #include "common/types/chunks/stripe.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
@@ -147,6 +148,8 @@ constexpr uint64_t kRemotePieceBytes = MiB(2);
 // A degraded stripe that is read in one piece needs each fragment only once.
 constexpr uint64_t kWholeStripeBytesMax = MiB(8) + kBlockBytes;
 constexpr int kChunksSampled = 4;
+// Reading and verifying take as long as sending. From this length, that is worth threads.
+constexpr uint64_t kLongRangeBytes = MiB(256);
 
 // For a range of the stripe's chunk: its data fragments, and for a missing one those that decode it.
 void AddReads(const v1::Stripe& stripe, uint64_t begin, uint64_t end,
@@ -223,10 +226,12 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
     }
   }
   const bool degraded = aside_pct > 0;
-  if (!remote && !degraded && !compressed) return usual;
+  const bool long_and_alone =
+      range_bytes >= kLongRangeBytes && StreamMemory::in_use_bytes() == 0 && ProcessCpuCount() > 1;
+  if (!remote && !degraded && !compressed && !long_and_alone) return usual;
   const ReadShape wide{
       std::max(usual.piece_bytes, degraded ? kWholeStripeBytesMax : kRemotePieceBytes),
-      std::max<uint64_t>(usual.in_flight, remote || compressed ? 2 : 1)};
+      std::max<uint64_t>(usual.in_flight, remote || compressed || !degraded ? 2 : 1)};
   // With threads, one more piece is being delivered.
   const uint64_t pieces = wide.in_flight == 1 ? 1 : wide.in_flight + 1;
   const uint64_t bytes = std::min(pieces * wide.piece_bytes, range_bytes) *
