@@ -133,9 +133,11 @@ absl::Status WriteFileAt(int fd, const std::string& path, uint64_t offset,
 
 absl::StatusOr<PutResult> FillUpload(const Command& command, Upload& upload, bool may_stay,
                                      absl::FunctionRef<absl::StatusOr<SendPart>()> next) {
-  // A server computes the MD5 of eight parts at once. Those of a pipe would take too much memory.
+  // An endpoint computes the MD5 of eight parts at once, while it syncs others. Those of a pipe would
+  // take too much memory.
+  const size_t of_file = command.endpoint != nullptr ? 16 : 8;
   const size_t in_flight_max =
-      may_stay && !command.options.parallel_given ? 8 : command.options.parallel;
+      may_stay && !command.options.parallel_given ? of_file : command.options.parallel;
   const auto fill = [&]() -> absl::StatusOr<PutResult> {
     // Their destructors wait, so no part is in flight when the upload is aborted.
     std::deque<std::future<absl::StatusOr<StoredPart>>> in_flight;
@@ -233,6 +235,8 @@ absl::StatusOr<GetResult> GetInParts(const Command& command, const std::string& 
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<Source> earlier, OpenFileSource(partial));
   const uint64_t total = get.progress->bytes_total = object.size_bytes;
+  // The file system admits one writer at a time, and lets the others spin.
+  absl::Mutex writer;
   absl::Mutex mu;
   absl::Status failure;
   GetResult result;
@@ -258,6 +262,7 @@ absl::StatusOr<GetResult> GetInParts(const Command& command, const std::string& 
     const std::unique_ptr<Sink> sink = MakeCallbackSink([&](absl::string_view bytes) {
       crc = ExtendCrc32c(crc, bytes);
       get.progress->bytes_done += bytes.size();
+      const absl::MutexLock lock(&writer);
       return WriteFileAt(fd, path, std::exchange(offset, offset + bytes.size()), bytes);
     });
     ASSIGN_OR_RETURN(const GetResult got, command.objects->Get(key, *sink, part));

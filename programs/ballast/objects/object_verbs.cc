@@ -513,7 +513,8 @@ void AddObjectVerbs(Verbs& verbs) {
                   "Number of copies, 1 to 5; 0: the cluster default")
             .Uint("--parallel", &options.parallel,
                   "Number of large files, and of the parts of each, to transfer at once, 1 to 16; "
-                  "if given, also of small files (otherwise 64 of them, and 8 parts of an upload)");
+                  "if given, also of small files (otherwise 64 of them, and 8 or 16 parts of an "
+                  "upload)");
     if (name == "cp") {
       flags.String("--if-generation-match", &raw.if_generation_match,
                    "Require DST to have this generation; 0: require that it does not exist");
