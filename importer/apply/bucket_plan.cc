@@ -163,6 +163,7 @@ class BucketPlanner {
                              ? s3::setting::IsEquivalent(stored, document->value)
                              : meaning(stored) == meaning(document->value);
     if (is_same || s3::setting::IsSameDocument(stored, document->value)) {
+      if (stored.empty()) return false;
       ASSIGN_OR_RETURN(const bool changes_mode, ChangesMode(subresource));
       if (!changes_mode) return false;
     }
